@@ -76,7 +76,8 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err
 	defer alerts.Close()
 
 	if config.SyslogAddr != "" {
-		receiver, err := ship.ListenSyslog(config.SyslogAddr, ship.Syslog(lineStore, logger), logger)
+		storeMessages := ship.Syslog(lineStore, config.SyslogEncoding, logger)
+		receiver, err := ship.ListenSyslog(config.SyslogAddr, storeMessages, logger)
 		if err != nil {
 			return fmt.Errorf("SYSLOG_ADDR=%q: %w", config.SyslogAddr, err)
 		}

@@ -60,8 +60,8 @@ func readKind(file string) (*kind, error) {
 	}
 	data, err = io.ReadAll(charset.NewDecoder(bytes.NewReader(data), charset.Encoding{}))
 	if encodingErr, ok := errors.AsType[*charset.Error](err); ok {
-		return nil, fmt.Errorf("%s:%d: %v; save the file as UTF-8, or convert it: %s",
-			file, encodingErr.Line, encodingErr.Problem, encodingErr.Iconv())
+		return nil, fmt.Errorf("%s:%d: %s; save the file as UTF-8",
+			file, encodingErr.Line, encodingErr.Reason())
 	}
 	err = json.Unmarshal(data, new(any)) // only to get the offset of a syntax error
 	if syntaxErr, ok := errors.AsType[*json.SyntaxError](err); ok {

@@ -398,10 +398,8 @@ func TestKindFiles(t *testing.T) {
 	for _, unit := range utf16.Encode([]rune(valid)) {
 		utf16LE = binary.LittleEndian.AppendUint16(utf16LE, unit)
 	}
-	cp949 := strings.NewReplacer("모임", "\xb8\xf0\xc0\xd3", "무엇", "\xb9\xab\xbe\xf9", "가", "\xb0\xa1",
-		"기", "\xb1\xe2", "글", "\xb1\xdb").Replace(valid)
 	for name, text := range map[string]string{
-		"a byte order mark": "\ufeff" + valid, "UTF-16": string(utf16LE), "CP949": cp949,
+		"a byte order mark": "\ufeff" + valid, "UTF-16": string(utf16LE),
 	} {
 		write(text)
 		if k, err := readKind(file); err != nil || k.Title.Ko != "모임" {
@@ -409,9 +407,10 @@ func TestKindFiles(t *testing.T) {
 		}
 	}
 
-	write("{\n\"title\": \"\xb4\xed\xce\xf3\"}") // 错误 in GBK
-	if _, err := readKind(file); err == nil || !strings.HasPrefix(err.Error(), file+":2: unknown encoding") {
-		t.Errorf("readKind of a file in GBK = %v, want an error about the encoding of line 2", err)
+	write("{\n\"title\": \"\xb8\xf0\xc0\xd3\"}") // 모임 in CP949
+	want := file + `:2: the text at "\xb8\xf0\xc0\xd3"}" is not valid UTF-8; save the file as UTF-8`
+	if _, err := readKind(file); err == nil || err.Error() != want {
+		t.Errorf("readKind of a file in CP949 = %v, want %s", err, want)
 	}
 
 	write(valid)

@@ -68,10 +68,7 @@ func (h *handlers) upload(w http.ResponseWriter, r *http.Request) error {
 				"for example with curl --data-binary @FILE")
 	}
 	_, typeParams, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	// Ignore a charset that geo does not support.
-	if charset.Label(typeParams["charset"]) != (charset.Encoding{}) {
-		o.Charset = typeParams["charset"]
-	}
+	o.Charset = charset.Label(typeParams["charset"]).String()
 	o.SHA256, err = parseDigest(r.Header.Get("Content-Digest"))
 	if err != nil {
 		return err

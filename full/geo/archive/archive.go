@@ -75,12 +75,13 @@ type Config struct {
 	// Compare compares the dataset files at two paths.
 	Compare func(ctx context.Context, previous, next string) (Comparison, error)
 
-	MaxChanged  float64 // the share of the land that can be reassigned, unless activation is forced
-	MaxRepaired float64 // the share of the land that repairs can affect, unless activation is forced
-	Schedule    Schedule
-	Source      string           // the directory whose newest file is built on schedule
-	Now         func() time.Time // time.Now by default; its location determines when a day starts
-	Logger      *slog.Logger     // discards everything by default
+	MaxChanged    float64 // the share of the land that can be reassigned, unless activation is forced
+	MaxRepaired   float64 // the share of the land that repairs can affect, unless activation is forced
+	Schedule      Schedule
+	Source        string           // the directory whose newest file is built on schedule
+	SourceCharset string           // the encoding of that file, or "" if none is declared
+	Now           func() time.Time // time.Now by default; its location determines when a day starts
+	Logger        *slog.Logger     // discards everything by default
 }
 
 // An Archive stores datasets in a directory. Its methods may be called concurrently.

@@ -33,7 +33,7 @@ type Options struct {
 	Name    string `json:"name,omitempty"`
 	Layers  string `json:"layers,omitempty"`
 	CRS     string `json:"crs,omitempty"`
-	Charset string `json:"charset,omitempty"` // from the upload's Content-Type
+	Charset string `json:"charset,omitempty"` // from the upload's Content-Type, or Config.SourceCharset
 
 	Activate  bool `json:"activate"`
 	Force     bool `json:"force,omitempty"`     // activate regardless of the amount of change

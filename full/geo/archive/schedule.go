@@ -69,7 +69,7 @@ func (a *Archive) tick(now time.Time) {
 // startScheduledRun queues a run for the newest file in a.Source. If there is no file, or Add
 // fails, it records a failed run.
 func (a *Archive) startScheduledRun(now time.Time) {
-	o := Options{Scheduled: true, Activate: true}
+	o := Options{Scheduled: true, Activate: true, Charset: a.SourceCharset}
 	path, err := newestFile(a.Source)
 	if err == nil {
 		o.Source = filepath.Base(path)

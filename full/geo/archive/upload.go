@@ -55,7 +55,8 @@ func (a *Archive) add(file io.Reader, o Options) (Run, error) {
 	o.Bytes, o.SHA256 = u.bytes, u.digest()
 	r := Run{ID: id, State: Running, Stage: "waiting", StartedAt: now, Options: o}
 	last := a.lastScheduledRun()
-	alreadyBuilt := last.Options.SHA256 == o.SHA256 && (last.State == Done || last.State == Refused)
+	isSameInput := last.Options.SHA256 == o.SHA256 && last.Options.Charset == o.Charset
+	alreadyBuilt := isSameInput && (last.State == Done || last.State == Refused)
 	if o.Scheduled && alreadyBuilt {
 		r.State, r.Stage, r.EndedAt = Done, "", now
 		r.Unchanged, r.Version = true, last.Version

@@ -14,10 +14,11 @@ func TestTextEncodings(t *testing.T) {
 		// The prefix is written before the file's text, and the name replaces NAME. The output must
 		// contain want.
 		for _, test := range []struct{ prefix, name, flags, want string }{
-			{"", "\xbb\xf5\xba\xfb\xb5\xbf", "", "\t새빛동\t"}, // CP949, which is detected
-			{"\ufeff", "Köln", "", "\tKöln\t"},
-			{"", "K\xf6ln", "", "line 2: unknown encoding"},
-			{"", "\xb1\xb1\xbe\xa9", "", "line 2: unknown encoding"}, // 北京 in GBK
+			{"", "\xbb\xf5\xba\xfb\xb5\xbf", "", `"-encoding cp949"`},
+			{"", "\xbb\xf5\xba\xfb\xb5\xbf", "-encoding cp949", "\t새빛동\t"},
+			{"\ufeff", "Köln", "-encoding cp949", "\tKöln\t"},
+			{"", "ZÃ¼rich", "", "\tZÃ¼rich\t"},
+			{"", "K\xf6ln", "", "line 2: the text at"},
 			{"", "K\xf6ln", "-encoding latin1", "\tKöln\t"},
 			{"", "\xb1\xb1\xbe\xa9", "-encoding gbk", "iconv -f GBK -t UTF-8"},
 			{"SQLite format 3\x00", "\xff", "", "a GeoPackage"},

@@ -18,7 +18,7 @@ func TestShapefilesOfGDAL(t *testing.T) {
 		(&servetest.Process{Binary: words[0]}).MustRun(t, words[1:]...)
 	}
 	for encoding, name := range map[string]string{
-		"CP1251": "Арбат", "88595": "Арбат", "LDID/38": "Арбат", "LDID/87": "Zürich", "1250": "Śródmieście",
+		"CP1251": "Арбат", "88595": "Арбат", "LDID/38": "Арбат", "LDID/3": "Zürich", "1250": "Śródmieście",
 		"CP949": "새빛동", "UTF-8": "Plzeň", "GBK": "朝阳区", "BIG5": "大安區", "LDID/19": "渋谷区",
 	} {
 		t.Chdir(t.TempDir())
@@ -26,7 +26,7 @@ func TestShapefilesOfGDAL(t *testing.T) {
 		writeFile(t, "table.csv", table)
 		execute("ogr2ogr -select code,name -lco ENCODING=" + encoding + " FILE.shp table.csv")
 		_, stdout, stderr := run(t, "", "", "lookup -in FILE.shp 1.5,1.5")
-		if _, command, ok := strings.Cut(stderr, "Convert the shapefile: "); ok {
+		if _, command, ok := strings.Cut(stderr, "convert the shapefile: "); ok {
 			execute(command)
 			_, stdout, stderr = run(t, "", "", "lookup -in NEW_FILE.shp 1.5,1.5")
 		}

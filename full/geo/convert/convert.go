@@ -47,8 +47,8 @@ func Shapefile(files fs.FS, name string, declared charset.Encoding) (File, error
 		return File{}, fmt.Errorf("%s: cannot open the .dbf, which has the region names: %w", name, err)
 	}
 	crs, crsErr := readSibling(files, base, ".prj")
-	encoding, encodingErr := tableEncoding(files, base, declared)
-	if err := errors.Join(crsErr, encodingErr); err != nil {
+	cpg, cpgErr := readSibling(files, base, ".cpg")
+	if err := errors.Join(crsErr, cpgErr); err != nil {
 		shapes.Close()
 		table.Close()
 		return File{}, err
@@ -56,7 +56,7 @@ func Shapefile(files fs.FS, name string, declared charset.Encoding) (File, error
 	features := pipe(func(to io.Writer) error {
 		defer shapes.Close()
 		defer table.Close()
-		return writeShapes(to, bufio.NewReaderSize(shapes, 1<<16), table, encoding)
+		return writeShapes(to, bufio.NewReaderSize(shapes, 1<<16), table, declared, cpg)
 	})
 	return File{ReadCloser: features, Name: path.Base(name), CRS: crs, IsUTF8: true}, nil
 }

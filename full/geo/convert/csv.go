@@ -60,7 +60,7 @@ func Table(text io.Reader) (File, error) {
 				lines[0], lines[len(lines)-1])
 		}
 		column, crs = findGeometry(values)
-		buffered, lines = append(buffered, slices.Clone(values)), append(lines, line)
+		buffered, lines = append(buffered, values), append(lines, line)
 	}
 	return File{CRS: crs, IsUTF8: true, ReadCloser: pipe(func(to io.Writer) error {
 		for i, values := range buffered {

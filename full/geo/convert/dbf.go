@@ -19,8 +19,9 @@ type dbfTable struct {
 	columns []column
 	row     []byte
 
-	languageDriver byte             // an ID in the header that suggests an encoding
+	languageDriver byte             // an ID in the header that declares an encoding
 	encoding       charset.Encoding // the encoding of the rows; set by setEncoding
+	isDeclared     bool             // false if the encoding is UTF-8 only by default
 }
 
 type column struct {
@@ -72,8 +73,12 @@ func openTable(file io.Reader) (*dbfTable, error) {
 }
 
 // setEncoding selects the encoding of the rows, and decodes the names of the columns.
-func (t *dbfTable) setEncoding(encoding charset.Encoding) error {
-	t.encoding = encoding
+func (t *dbfTable) setEncoding(declared charset.Encoding) error {
+	if declared.IsUTF16() { // a .dbf cannot hold UTF-16
+		declared = charset.Encoding{}
+	}
+	t.encoding, _ = charset.Choose(nil, declared)
+	t.isDeclared = declared.IsDeclared()
 	for i := range t.columns {
 		c := &t.columns[i]
 		var err error
@@ -125,16 +130,15 @@ func (t *dbfTable) appendRow(line []byte) ([]byte, error) {
 // appendText appends text as a JSON string, and fails if it is invalid in the table's encoding.
 //
 // Programs truncate a value to the width of its column, even in the middle of a multibyte
-// character. appendText drops such an incomplete last character if the value fills its column, or
-// if other multibyte characters in the value show that the encoding is right. Otherwise appendText
-// fails, because the bytes are more likely a letter in another encoding, such as the é of a Latin-1
-// "Café".
+// character. appendText drops such an incomplete last character if the value fills its column in a
+// declared encoding, or if the value has other multibyte characters. Otherwise appendText fails,
+// because the bytes are more likely a letter in another encoding, such as the é of a Latin-1 "Café".
 func (t *dbfTable) appendText(line, text []byte, fillsColumn bool) ([]byte, error) {
 	decoded, rest := t.encoding.Decode(nil, text)
 	hasMultibyte := utf8.RuneCount(decoded) < len(decoded)
-	isCut := t.encoding.IsIncomplete(rest) && (fillsColumn || hasMultibyte)
+	isCut := t.encoding.IsIncomplete(rest) && (fillsColumn && t.isDeclared || hasMultibyte)
 	if len(rest) > 0 && !isCut {
-		return nil, encodingError(charset.NewProblem(t.encoding, rest))
+		return nil, encodingError(t.encoding, rest)
 	}
 	value, err := json.Marshal(string(decoded))
 	return append(line, value...), err

@@ -29,25 +29,24 @@ func TestShapefileEncodings(t *testing.T) {
 		{name: "\xb0\xe0\xd1\xd0\xe2", cpg: "88595", want: `"Арбат"`},
 		{name: "\x80\xe0\xa1\xa0\xe2", cpg: "OEM 866", want: `"Арбат"`},
 		{name: "Plze\xf2", cpg: "ISO-8859-2", want: `"Plzeň"`},
-		{name: "Caf\xe9", driver: 87, want: `"Café"`},
+		{name: "Caf\xe9", cpg: "ISO-8859-1", want: `"Café"`},
+		{name: "Caf\xe9", driver: 3, want: `"Café"`},
 		{name: "Köln", driver: 87, want: `"Köln"`},
 		{name: "Köln\x00\xff", want: `"Köln"`},
-		{name: saebit, want: `"새빛동"`},
-		{name: saebit, cpg: "UTF-8", want: `"새빛동"`},
-		{name: "새빛동", cpg: "UTF-8", want: `"새빛동"`},
+		{name: "Köln", cpg: "UTF-16", want: `"Köln"`},
+		{name: saebit, driver: 78, want: `"새빛동"`},
+		{name: saebit, cpg: "UTF-8", option: "cp949", want: `"새빛동"`},
+		{name: "새빛동", cpg: "EUC-KR", option: "utf-8", want: `"새빛동"`},
 		{name: "새빛동\xec", want: `"새빛동"`},
-		{name: saebit, driver: 87, want: `"새빛동"`},
-		{name: saebit + "\xb0", cpg: "System", want: `"새빛동"`},
-		{name: "새빛동", cpg: "EUC-KR", want: `"새빛동"`},
+		{name: saebit + "\xb0", cpg: "949", want: `"새빛동"`},
 
-		{name: arbat, want: "row 2 of the .dbf, column 1: unknown encoding"},
-		{name: arbat, driver: 87, want: "unknown encoding"},
-		{name: "Caf\xe9", want: "unknown encoding"},
-		{name: chaoyang, cpg: "UTF-8", want: "unknown encoding"},
-		{
-			name: "Caf\xe9", option: "utf-8",
-			want: `row 2 of the .dbf: column "NAME": the text at "\xe9" is not valid UTF-8`,
-		},
+		{name: saebit, want: `row 2 of the .dbf: column "NAME": the text at "\xbb\xf5`},
+		{name: saebit, cpg: "UTF-8", want: `"-encoding cp949"`},
+		{name: saebit, cpg: "System", want: `"-encoding cp949"`},
+		{name: saebit, driver: 87, want: `"-encoding cp949"`},
+		{name: "새빛동", cpg: "EUC-KR", want: `"-encoding utf-8"`},
+		{name: "Caf\xe9", want: `the text at "\xe9" is not valid UTF-8`},
+		{name: "Caf\xe9", option: "utf-8", want: `the text at "\xe9" is not valid UTF-8`},
 		{name: chaoyang, cpg: "GBK", want: "ogr2ogr -oo ENCODING=GBK -lco ENCODING=UTF-8"},
 		{name: chaoyang, driver: 77, want: "the encoding GBK is not supported"},
 	} {
@@ -64,7 +63,7 @@ func TestShapefileEncodings(t *testing.T) {
 		}
 		got, err := read(convert.Shapefile(files, "a.shp", option))
 		if err != nil {
-			got = err.Error()
+			got = charset.Explain(err, charset.Flag).Error()
 		}
 		if !strings.Contains(got, test.want) {
 			t.Errorf("Shapefile for %#v returned %s, want it to contain %s", test, got, test.want)
@@ -75,14 +74,17 @@ func TestShapefileEncodings(t *testing.T) {
 // TestArchiveNames checks that the files of a ZIP archive can be opened if their names are in a
 // Windows code page instead of UTF-8.
 func TestArchiveNames(t *testing.T) {
-	for stored, want := range map[string]string{
-		"\xc0\xbe\xb8\xe9\xb5\xbf": "읍면동.shp",
-		"\x95\x5c\x8e\xa6":         "%95%5C%8E%A6.shp", // 表示 in Shift JIS
+	for _, test := range []struct{ stored, label, want string }{
+		{"\xc0\xbe\xb8\xe9\xb5\xbf", "cp949", "읍면동.shp"},
+		{"\xc0\xbe\xb8\xe9\xb5\xbf", "", "%C0%BE%B8%E9%B5%BF.shp"},
+		{"\xc0\xbe\xb8\xe9\xb5\xbf", "utf-16", "%C0%BE%B8%E9%B5%BF.shp"},
+		{"\x95\x5c\x8e\xa6", "", "%95%5C%8E%A6.shp"}, // 表示 in Shift JIS
 	} {
+		stored, want := test.stored, test.want
 		archive := zipFile(stored+".shp", string(shpFile(5, [][]float64{square})), stored+".dbf",
 			string(dbfFile("a")))
 		got := ""
-		err := convert.Archive(archive, charset.Encoding{}, func(f convert.File) error {
+		err := convert.Archive(archive, charset.Label(test.label), func(f convert.File) error {
 			got = f.Name
 			_, err := read(f, nil)
 			return err

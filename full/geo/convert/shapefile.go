@@ -2,6 +2,7 @@ package convert
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ const (
 
 // writeShapes writes each shape, with its row of the table, as a GeoJSON feature. A null shape
 // becomes a feature without a geometry.
-func writeShapes(to io.Writer, shapes, rows io.Reader, encoding charset.Encoding) error {
+func writeShapes(to io.Writer, shapes, rows io.Reader, declared charset.Encoding, cpg string) error {
 	head := make([]byte, headerBytes)
 	if _, err := io.ReadFull(shapes, head); err != nil || binary.BigEndian.Uint32(head) != magicNumber {
 		return errors.New("the .shp is not a valid shapefile")
@@ -45,7 +46,7 @@ func writeShapes(to io.Writer, shapes, rows io.Reader, encoding charset.Encoding
 	if err != nil {
 		return err
 	}
-	if err := table.setEncoding(encoding); err != nil {
+	if err := table.setEncoding(cmp.Or(declared, tableLabel(cpg, table.languageDriver))); err != nil {
 		return err
 	}
 	var shape bytes.Buffer

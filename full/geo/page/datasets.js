@@ -5,6 +5,11 @@
 const buildPollMs = 700;
 const maxListedBuilds = 10;
 
+// The encodings that the upload form offers. The API accepts more.
+const encodings = `utf-8 cp949 utf-16le utf-16be windows-874 windows-1250 windows-1251 windows-1252
+  windows-1253 windows-1254 windows-1255 windows-1256 windows-1257 windows-1258 iso-8859-2
+  iso-8859-15 cp437 cp850 cp852 cp866 koi8-r macintosh`.split(/\s+/);
+
 let buildPollTimer = 0;
 
 // The report or list of changes that is open, as { version, loadDetails }, or {} if there is none.
@@ -65,13 +70,21 @@ async function changeDatasets(method, path, options) {
 // no dataset, and a demo offers to create a sample.
 function uploadCard(isFirst) {
   const dateInput = make('input', { type: 'date' });
+  const encodingSelect = make(
+    'select',
+    {},
+    make('option', { value: '' }, t('defaultEncoding')),
+    ...encodings.map((name) => make('option', {}, name)),
+  );
   const fileInput = make('input', { type: 'file', hidden: true });
   const upload = () => {
     const [file] = fileInput.files;
     const query = new URLSearchParams({ source: file.name });
     if (dateInput.value) query.set('valid_from', dateInput.value);
+    const charset = encodingSelect.value && `; charset=${encodingSelect.value}`;
+    const headers = { 'Content-Type': 'application/octet-stream' + charset };
     // The null signal turns off the timeout, because a large upload can take long.
-    return changeDatasets('POST', 'datasets?' + query, { body: file, signal: null });
+    return changeDatasets('POST', 'datasets?' + query, { body: file, headers, signal: null });
   };
   fileInput.onchange = () => showingErrors(upload);
   const createSample = () => showingErrors(() => changeDatasets('POST', 'demo'));
@@ -88,6 +101,7 @@ function uploadCard(isFirst) {
       t('startDate') + ' ',
       dateInput,
     ),
+    make('label', { className: 'hint' }, t('encoding') + ' ', encodingSelect),
   );
 }
 
@@ -113,7 +127,14 @@ function buildHistoryCard(runs) {
     const source = run.options.source ? `${run.options.source}: ` : '';
     const started = new Date(run.started_at).toLocaleString(locale, timeFormat);
     const summary = `${source}${translateTerm(run.state)}, ${started}`;
-    return make('div', {}, summary, hint(run.error || formatStages(run)));
+    const needsEncoding = run.error?.includes('charset=');
+    return make(
+      'div',
+      {},
+      summary,
+      needsEncoding && hint(t('chooseEncoding')),
+      hint(run.error || formatStages(run)),
+    );
   });
   return card(make('h3', {}, t('buildHistory')), ...entries);
 }

@@ -68,6 +68,12 @@ const words = {
   uploadFile: ['Upload a border file', '경계 파일 업로드'],
   startDateHint: ['Leave empty to start today', '비워 두면 오늘부터 적용돼요'],
   startDate: ['Start date', '적용 시작일'],
+  encoding: ['Encoding', '인코딩'],
+  defaultEncoding: ['UTF-8, or as the file declares', 'UTF-8 또는 파일에 지정된 값'],
+  chooseEncoding: [
+    'Choose the Encoding above, such as cp949 for Korean, and upload the file again.',
+    '위에서 인코딩을 고른 뒤 다시 업로드해 주세요. 한글 파일은 보통 cp949예요.',
+  ],
   seconds: ['{0} s', '{0}초'],
   building: ['Building: {0}', '빌드 중: {0}'],
   active: ['active', '적용 중'],

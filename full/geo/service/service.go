@@ -14,6 +14,7 @@ import (
 	"dongne/full/geo/page"
 	"dongne/full/geo/worker"
 	"dongne/full/internal/backup"
+	"dongne/full/internal/charset"
 	"dongne/full/internal/serve"
 )
 
@@ -25,6 +26,9 @@ var Vars = slices.Concat(serve.Common("geo", 8083), []serve.Var{
 	{Name: "SOURCE",
 		Help: "directory of border files for scheduled builds; required with SCHEDULE; " +
 			"if it is set, a demo builds no sample country"},
+	{Name: "SOURCE_ENCODING",
+		Help: "encoding of the files in SOURCE, such as cp949; overrides the .cpg of a shapefile; " +
+			"if unset, text is UTF-8"},
 	{Name: "CHANGE_MAX", Default: "20",
 		Help: "percentage of the land that a new dataset may reassign to other regions; " +
 			"above this, activation must be forced"},
@@ -44,14 +48,15 @@ func ReadConfig(env *serve.Settings, stdout io.Writer) archive.Config {
 	}
 	workers := worker.Pool{TempDir: env.String("DATA_DIR"), Logger: env.Logger(stdout)}
 	return archive.Config{
-		Dir:         env.String("DATA_DIR"),
-		Schedule:    schedule,
-		Source:      env.String("SOURCE"),
-		MaxChanged:  float64(env.Int("CHANGE_MAX", 0, 100)) / 100,
-		MaxRepaired: float64(env.Int("REPAIR_MAX", 0, 100)) / 100,
-		Logger:      workers.Logger,
-		Build:       workers.Build,
-		Compare:     workers.Compare,
+		Dir:           env.String("DATA_DIR"),
+		Schedule:      schedule,
+		Source:        env.String("SOURCE"),
+		SourceCharset: serve.Parse(env, "SOURCE_ENCODING", charset.Parse).String(),
+		MaxChanged:    float64(env.Int("CHANGE_MAX", 0, 100)) / 100,
+		MaxRepaired:   float64(env.Int("REPAIR_MAX", 0, 100)) / 100,
+		Logger:        workers.Logger,
+		Build:         workers.Build,
+		Compare:       workers.Compare,
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -101,11 +103,50 @@ const (
 `
 )
 
+func TestSourceEncoding(t *testing.T) {
+	source := t.TempDir()
+	file := "code,name,WKT\n1,\xc3\xa5\xba\xf8,\"POLYGON((1 1,2 1,2 2,1 2,1 1))\"\n" // 책빗
+	testcheck.NoError(t, os.WriteFile(filepath.Join(source, "a.csv"), []byte(file), 0o600))
+	// Each day has its own value of SOURCE_ENCODING. A new value builds the same file again.
+	dir := t.TempDir()
+	for day, test := range []struct{ encoding, wantError string }{
+		{"", `line 2: the text at "\xba\xf8,`},
+		{"utf-8", `"SOURCE_ENCODING=cp949"`},
+		{"latin1", ""},
+		{"EUC-KR", ""},
+	} {
+		settings := map[string]string{
+			"DATA_DIR": dir, "SCHEDULE": "daily@04:00", "SOURCE": source, "SOURCE_ENCODING": test.encoding,
+		}
+		env := serve.NewSettings(servetest.Env(Vars, func(name string) string { return settings[name] }))
+		config := ReadConfig(env, io.Discard)
+		testcheck.NoError(t, env.Err())
+		workers := worker.Pool{InProcess: true}
+		config.Build, config.Compare = workers.Build, workers.Compare
+		config.Now = func() time.Time { return time.Date(2026, 3, 1+day, 12, 0, 0, 0, time.UTC) }
+		a, err := archive.Open(config)
+		testcheck.NoError(t, err)
+		testwait.Eventually(t, "the scheduled run ends", func() bool {
+			runs := a.Runs()
+			return len(runs) > day && runs[0].State != archive.Running
+		})
+		run := a.Runs()[0]
+		isDone := run.State == archive.Done && !run.Unchanged
+		if isDone != (test.wantError == "") || !strings.Contains(run.Error, test.wantError) {
+			t.Errorf("with SOURCE_ENCODING=%s, the run is %+v, want a new build with the error %q",
+				test.encoding, run, test.wantError)
+		}
+		testcheck.NoError(t, a.Close())
+	}
+	start(t, dir).Get("/lookup?lon=1.5&lat=1.5&at=2026-03-04").WantText(`"책빗"`)
+}
+
 func TestUploadValidation(t *testing.T) {
 	g := start(t, t.TempDir())
 	// The name is "Арбат" in Windows-1251, so the upload fails unless it declares that charset.
 	file := "code,name,WKT\n1,\xc0\xf0\xe1\xe0\xf2,\"POLYGON((1 1,2 1,2 2,1 2,1 1))\"\n"
 	g.publish("activate=true", file, archive.Failed)
+	g.Get("/runs/1").WantText("line 2: the text at").WantText("charset=cp949")
 	g.publish("activate=true", file, archive.Done, "Content-Type", "text/csv; charset=windows-1251")
 	g.Get("/lookup?lon=1.5&lat=1.5").WantText(`"Арбат"`)
 

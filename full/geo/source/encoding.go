@@ -6,22 +6,16 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/full/internal/charset"
 	"dongne/full/internal/nfc"
 )
 
 // normalizedText returns a property's text in Unicode NFC, the composed form that keyboards
 // produce. Some sources, such as macOS file names, use the decomposed form, which would not match a
-// search. normalizedText also repairs text that was decoded as Latin-1 by mistake, and reports each
-// change as a finding.
+// search. normalizedText reports a change, and characters that the file has lost, as findings.
 func (r *reader) normalizedText(s *regionFeature, name string) string {
 	text := propertyText(s.fields, name)
 	if strings.ContainsRune(text, '\ufffd') {
 		r.addRegionFinding(s, "encoding", Message("lost-characters", text))
-	}
-	if repaired, ok := charset.Reread(text); ok {
-		r.addRegionFinding(s, "encoding", Message("repaired-latin1", text, repaired))
-		text = repaired
 	}
 	composed := nfc.String(text)
 	if composed != text {
@@ -42,19 +36,12 @@ func (r *reader) checkNamesLegible() error {
 	if 2*garbledCount <= len(r.regionFeatures) {
 		return nil
 	}
-	if charset.IsReadAsCP949(example) {
-		return fmt.Errorf("%d of %d regions have names such as %q: this is UTF-8 that was read as CP949; "+
-			"convert the original again as UTF-8 (with ogr2ogr, omit ENCODING)", garbledCount,
-			len(r.regionFeatures), example)
-	}
 	return fmt.Errorf("%d of %d regions have names such as %q: an earlier conversion lost their characters; "+
 		"use the original file, or convert it again with the right encoding", garbledCount,
 		len(r.regionFeatures), example)
 }
 
-// isGarbled reports whether at least half of a name consists of the replacement character U+FFFD,
-// or the name is UTF-8 that was decoded as the Korean encoding CP949.
+// isGarbled reports whether at least half of a name consists of the replacement character U+FFFD.
 func isGarbled(name string) bool {
-	return name != "" && 2*strings.Count(name, "\ufffd") >= utf8.RuneCountInString(name) ||
-		charset.IsReadAsCP949(name)
+	return name != "" && 2*strings.Count(name, "\ufffd") >= utf8.RuneCountInString(name)
 }

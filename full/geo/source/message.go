@@ -102,7 +102,7 @@ var messageTexts = map[string]string{
 
 	// Names and IDs.
 	"lost-characters":     "%q contains U+FFFD, so an earlier conversion lost characters",
-	"repaired-latin1":     "%q was decoded as Latin-1 by mistake; changed it to %q",
+	"repaired-latin1":     "%q was decoded as Latin-1 by mistake; changed it to %q", // in old datasets
 	"composed-characters": "converted %q from decomposed characters to Unicode NFC",
 	"derived-id":          "the region has no ID or name; its ID is derived from its location",
 	"suffixed-id":         "%s regions have the ID %q; appended this region's geohash to it",

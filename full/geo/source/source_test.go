@@ -242,8 +242,6 @@ func TestAllGeoJSONFormsAreEquivalent(t *testing.T) {
 		return `{"type":"FeatureCollection","crs":{"type":"name"},"features":[` + strings.Join(features, ",") + `]}`
 	}
 	for name, text := range map[string]string{
-		// The name is the CP949 encoding of 새빛동, decoded as Latin-1 by mistake.
-		"as Latin-1": strings.ReplaceAll(collection(all), "새빛동", "»õºûµ¿"),
 		"collection": collection(all),
 		"type last": "{ \"features\" : [\n" + strings.Join(all, " ,\r\n") +
 			"]\t, \"type\":\"FeatureCollection\"}\n\n",
@@ -331,7 +329,6 @@ func TestReadErrors(t *testing.T) {
 			"have coordinates out of range, such as 953240, 1952119",
 		`{"type":"` + strings.Repeat("x", 16<<20+1) + `"}`:        "a value is longer than 16777216 bytes",
 		strings.ReplaceAll(village, "새빛동", "\ufffdV\ufffd\ufffd"): "an earlier conversion lost their characters",
-		strings.ReplaceAll(village, "새빛동", "꽦궡3룞"):                "UTF-8 that was read as CP949",
 		"\n<!DOCTYPE html>": "XML or HTML",
 		"name,code\n가동,1\n": "unknown file format; want GeoJSON, TopoJSON, a shapefile, or CSV with a column of geometries",
 	} {

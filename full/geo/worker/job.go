@@ -47,8 +47,11 @@ func buildDataset(ctx context.Context, r request, file io.Reader,
 		return nil, fmt.Errorf("build: the gzip file contains a ZIP archive of more than %d MiB; "+
 			"upload the ZIP archive itself", archive.MaxUploadBytes>>20)
 	}
+	if err != nil && r.Upload.Scheduled {
+		return nil, charset.Explain(err, "SOURCE_ENCODING=")
+	}
 	if err != nil {
-		return nil, err
+		return nil, charset.Explain(err, charset.Parameter)
 	}
 	wasBuiltElsewhere := d.Version != "" // an uploaded .geo file keeps its own IDs
 	if r.Previous == "" || wasBuiltElsewhere {

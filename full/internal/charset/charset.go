@@ -1,17 +1,13 @@
-// Package charset converts text to UTF-8. It is the only place that decides which encoding a text
-// has. The rules follow, and most of them are in Sample.Encoding:
+// Package charset converts text to UTF-8 by one rule, which [Choose] implements: a byte order mark
+// decides, otherwise the declared encoding, otherwise UTF-8. The text itself is no evidence, because
+// a short text is valid in many encodings. For example, the CP949 bytes of 책 are å in UTF-8.
 //
-//  1. A byte order mark sets the encoding. UTF-16 without one is recognized by its zero bytes.
-//  2. A declared encoding is trusted, unless the text is provably UTF-8.
-//  3. Otherwise the text is UTF-8 if it is valid UTF-8, or CP949 if it looks like Korean.
-//  4. Anything else is uncertain, and is never guessed.
-//
-// Reader decodes a file and fails on uncertain or invalid text. Sample and Encoding.Decode do the
-// same for the values of a binary format. DecodeLines is for logs, which must never fail: it
-// leaves the lines that it cannot decode unchanged.
+// [NewDecoder] decodes a file, and fails on invalid text. [Encoding.Decode] does the same for a
+// value of a binary format. [DecodeLines] and [ConvertUTF16] are for logs, and never fail.
 package charset
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"strings"
@@ -20,79 +16,100 @@ import (
 
 // Encoding is a character encoding. The zero value means that none was declared.
 type Encoding struct {
-	name string // as iconv spells it; empty if undeclared
-
-	// isDefault is true if the name comes from a label that software writes by default, without
-	// looking at the text (see Label). Such an encoding is used only if detection finds no other.
-	isDefault bool
+	name string // as iconv spells it
 }
 
+// UTF8 is the encoding of a text that declares none.
+var UTF8 = Encoding{"utf-8"}
+
 var (
-	utf8Encoding = Encoding{name: "utf-8"}
-	utf16Any     = Encoding{name: "utf-16"}
-	utf16LE      = Encoding{name: "utf-16le"}
-	utf16BE      = Encoding{name: "utf-16be"}
-	cp949        = Encoding{name: "cp949"}
-	windows1252  = Encoding{name: "windows-1252"}
+	utf16LE  = Encoding{"utf-16le"}
+	utf16BE  = Encoding{"utf-16be"}
+	cp949    = Encoding{"cp949"}
+	utf16Any = Encoding{"utf-16"} // little-endian, as in the WHATWG Encoding Standard
 )
+
+// byteOrderMarks lists UTF-32 first, because one of its marks starts with a mark of UTF-16.
+var byteOrderMarks = []struct {
+	mark     string
+	encoding Encoding
+}{
+	{"\xff\xfe\x00\x00", Encoding{"utf-32"}},
+	{"\x00\x00\xfe\xff", Encoding{"utf-32"}},
+	{"\xff\xfe", utf16LE},
+	{"\xfe\xff", utf16BE},
+	{"\ufeff", UTF8},
+}
+
+// MaxMarkBytes is the length of the longest byte order mark.
+const MaxMarkBytes = 4
+
+// Choose returns the encoding of the text that starts with head, and the length of its byte order
+// mark, which is 0 if there is none.
+func Choose(head []byte, declared Encoding) (e Encoding, markBytes int) {
+	for _, m := range byteOrderMarks {
+		if bytes.HasPrefix(head, []byte(m.mark)) {
+			return m.encoding, len(m.mark)
+		}
+	}
+	if declared.IsDeclared() {
+		return declared, 0
+	}
+	return UTF8, 0
+}
 
 // Label returns the encoding that metadata declares, such as the charset parameter of a
 // Content-Type or the .cpg file of a shapefile. For an unknown name, it returns the zero value. An
 // encoding that is known but not supported causes an error only when there is text to decode with
 // it.
-//
-// Libraries write utf-8, us-ascii and iso-8859-1 by default, regardless of the text, so these three
-// labels do not turn off detection. For example, Apache HttpCore 4 declares ISO-8859-1 in
-// ContentType.TEXT_PLAIN, and GDAL does so in the language driver field of its .dbf files.
-func Label(name string) Encoding {
-	switch normalize(name) {
-	case "utf8", "ascii", "usascii":
-		return Encoding{}
-	// The name iso-8859-1 is normalized to 88591.
-	case "88591":
-		return Encoding{name: windows1252.name, isDefault: true}
-	}
-	return Encoding{name: lookup(name)}
-}
+func Label(name string) Encoding { return Encoding{names[normalize(name)]} }
 
 // Set selects the encoding that a user named, and fails if that encoding is not supported. Set and
 // String implement flag.Value.
 func (e *Encoding) Set(name string) error {
-	named := Encoding{name: lookup(name)}
+	named := Label(name)
 	switch {
 	case named.name == "":
 		return fmt.Errorf("unknown encoding %.50q; use utf-8, utf-16, cp949, windows-874, "+
 			"windows-1250 to windows-1258, iso-8859-1 to iso-8859-16, koi8-r, koi8-u, macintosh or "+
 			"a DOS code page such as cp850, or convert the file: %s", name, iconvCommand("ENCODING"))
-	case !named.isSupported():
+	case !named.IsSupported():
 		return fmt.Errorf("%.50s is not supported; convert the file: %s", name, iconvCommand(named.name))
 	}
 	*e = named
 	return nil
 }
 
+// Parse is like [Encoding.Set], but is for a setting. It returns the zero value for "".
+func Parse(name string) (e Encoding, err error) {
+	if name != "" {
+		err = e.Set(name)
+	}
+	return e, err
+}
+
 // FlagUsage is the help text of the -encoding flag.
-const FlagUsage = "`name` of the files' encoding, such as windows-1252 or cp1251 " +
-	"(default: detect UTF-8, UTF-16 and Korean CP949)"
+const FlagUsage = "`name` of the files' encoding, such as cp949 or windows-1252, " +
+	"unless they have a byte order mark (default utf-8)"
 
 // String returns the name of the encoding, or "" if none was declared.
 func (e Encoding) String() string { return e.name }
 
-// IsDeclared reports whether the encoding was chosen on purpose, and so turns off detection.
-func (e Encoding) IsDeclared() bool { return e.name != "" && !e.isDefault }
+// IsDeclared reports whether e is not the zero value.
+func (e Encoding) IsDeclared() bool { return e.name != "" }
 
-func (e Encoding) isUTF16() bool { return strings.HasPrefix(e.name, utf16Any.name) }
+// IsUTF16 reports whether e is UTF-16, in either byte order.
+func (e Encoding) IsUTF16() bool { return strings.HasPrefix(e.name, utf16Any.name) }
 
-func (e Encoding) isUTF32() bool { return strings.HasPrefix(e.name, "utf-32") }
-
-func (e Encoding) isSupported() bool { return e.decoder() != nil }
+// IsSupported reports whether this package can decode e.
+func (e Encoding) IsSupported() bool { return e.decoder() != nil }
 
 // decoder returns a function that decodes the first character of a text. That function returns the
 // character and its length in bytes, or the length 0 if the character is invalid or incomplete. If
 // the encoding is not supported, decoder returns nil.
 func (e Encoding) decoder() func(text []byte) (r rune, n int) {
 	switch e {
-	case utf8Encoding:
+	case UTF8:
 		return decodeUTF8
 	case cp949:
 		return decodeCP949
@@ -134,7 +151,7 @@ func (e Encoding) Decode(dst, text []byte) (out, rest []byte) {
 	case decode == nil:
 		n := asciiPrefix(text)
 		return append(dst, text[:n]...), text[n:]
-	case e == utf8Encoding:
+	case e == UTF8:
 		n := ValidPrefix(text)
 		return append(dst, text[:n]...), text[n:]
 	}
@@ -154,12 +171,12 @@ func (e Encoding) IsIncomplete(rest []byte) bool {
 	switch {
 	case len(rest) == 0:
 		return false
-	case e == utf8Encoding:
+	case e == UTF8:
 		return !utf8.FullRune(rest)
 	case e == cp949:
 		return len(rest) == 1 && rest[0] >= minLead && rest[0] != 0xff
 	}
-	return e.isUTF16() && len(rest) < 4
+	return e.IsUTF16() && len(rest) < 4
 }
 
 // ValidPrefix returns the number of bytes before the first one that is not valid UTF-8.

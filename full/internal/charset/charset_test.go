@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -63,13 +62,10 @@ func toUTF16(text string, order binary.AppendByteOrder) string {
 func readAll(t *testing.T, text string, declared Encoding) (string, error) {
 	t.Helper()
 	got, err := io.ReadAll(NewDecoder(strings.NewReader(text), declared))
-	// Skip the second decoding if the text has a zero byte after its first two bytes. Such a text
-	// might be UTF-16, whose detection needs more than one byte at a time.
-	if err == nil && strings.IndexByte(text[min(len(text), 2):], 0) < 0 {
-		byteByByte, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(text)), declared))
-		if string(byteByByte) != string(got) || err != nil {
-			t.Errorf("decoding %.80q byte by byte = %.80q, %v; want %.80q", text, byteByByte, err, got)
-		}
+	byteByByte, otherErr := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(text)), declared))
+	if string(byteByByte) != string(got) || (err == nil) != (otherErr == nil) {
+		t.Errorf("decoding %.80q byte by byte = %.80q, %v; want %.80q, %v",
+			text, byteByByte, otherErr, got, err)
 	}
 	return string(got), err
 }
@@ -94,7 +90,7 @@ func TestRoundTrip(t *testing.T) {
 		}
 		want := string(text)
 		for e, encoded := range map[Encoding]string{
-			cp949: string(cp949Bytes), utf8Encoding: want, utf16BE: toUTF16(want, binary.BigEndian),
+			cp949: string(cp949Bytes), UTF8: want, utf16BE: toUTF16(want, binary.BigEndian),
 		} {
 			got, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(encoded)), e))
 			if string(got) != want || err != nil {
@@ -105,117 +101,71 @@ func TestRoundTrip(t *testing.T) {
 }
 
 func TestReaderDecodes(t *testing.T) {
-	// In the names of the cases, a "mark" is a byte order mark, and the "default label" is
-	// ISO-8859-1, which software declares without looking at the text.
-	ascii := strings.Repeat("a line\n", windowBytes/5)
+	// In the names of the cases, a "mark" is a byte order mark.
+	ascii := strings.Repeat("a line\n", bufferBytes/5)
 	le, be := binary.LittleEndian, binary.BigEndian
-	for _, test := range []struct {
-		name, text string
-		declared   Encoding
-		want       string
-	}{
-		{"empty", "", Encoding{}, ""},
-		{"UTF-8", korean, Encoding{}, korean},
-		{"UTF-8 with a mark", "\ufeffé", encodingNamed(t, "cp1251"), "é"},
-		{"CP949", koreanCP949, Encoding{}, korean},
-		{"CP949 after much ASCII", ascii + koreanCP949, Encoding{}, ascii + korean},
-		{"CP949 that is clear only later", "\xc2\xfb" + ascii + koreanCP949, Encoding{}, "찰" + ascii + korean},
-		{"UTF-16LE", toUTF16("\ufeff😀"+korean, le), Encoding{}, "😀" + korean},
-		{"UTF-16BE", toUTF16("\ufeff"+korean, be), encodingNamed(t, "utf-16le"), korean},
-		{"UTF-16LE without a mark", toUTF16("가"+korean, le), Encoding{}, "가" + korean},
-		{"UTF-16BE without a mark", toUTF16(korean, be), Encoding{}, korean},
-		{"Cyrillic UTF-16 without a mark", toUTF16("имя;цена\n", le), Encoding{}, "имя;цена\n"},
-		{"declared UTF-16", toUTF16("渋谷区", le), encodingNamed(t, "UTF-16"), "渋谷区"},
-		{"declared windows-1252", fridge1252 + "\x80", encodingNamed(t, "latin1"), "Kühlschrank€"},
-		{"declared windows-1251", arbat1251, Label("ANSI 1251"), "Арбат "},
-		{"declared CP949 that is valid UTF-8", chickenCP949, Label("euc-kr"), "치킨"},
-		{"default label on Latin-1", fridge1252, Label("ISO-8859-1"), "Kühlschrank"},
-		{"default label on UTF-8", "Kühlschrank", Label("ISO-8859-1"), "Kühlschrank"},
-		{"default label on CP949", koreanCP949, Label("ISO-8859-1"), korean},
-		{"UTF-8 label on CP949", koreanCP949, Label("UTF-8"), korean},
-		{"wrong label on much UTF-8", "Красная площадь", Label("cp1251"), "Красная площадь"},
-		{"impossible label on UTF-8", "새빛동", Label("cp949"), "새빛동"},
-		{"UTF-16 label on ASCII", "a,b\n", Label("utf-16"), "a,b\n"},
-		{"unsupported label on ASCII", "abc", Label("Shift_JIS"), "abc"},
-		{"unknown label", korean, Label("binary"), korean},
+	for _, test := range []struct{ name, text, label, want string }{
+		{"empty", "", "", ""},
+		{"UTF-8", korean, "", korean},
+		{"a UTF-8 mark overrides the label", "\ufeffé", "cp1251", "é"},
+		{"a UTF-16 mark overrides the label", toUTF16("\ufeff"+korean, be), "utf-16le", korean},
+		{"UTF-16LE", toUTF16("\ufeff😀"+korean, le), "", "😀" + korean},
+		{"UTF-16 without a mark", toUTF16("渋谷区", le), "UTF-16", "渋谷区"},
+		{"UTF-16BE without a mark", toUTF16(korean, be), "utf-16be", korean},
+		{"CP949 after much ASCII", ascii + koreanCP949, "cp949", ascii + korean},
+		{"a rare syllable", "\xba\xf8", "cp949", "빗"},
+		{"CP949 that is also valid UTF-8", "\xc3\xa5" + chickenCP949, "euc-kr", "책치킨"},
+		{"Latin-1", fridge1252 + "\x80", "ISO-8859-1", "Kühlschrank€"},
+		{"windows-1251", arbat1251, "ANSI 1251", "Арбат "},
+		{"text that looks misread is not changed", "ZÃ¼rich", "", "ZÃ¼rich"},
+		{"a zero byte after the start", ascii + "\x00", "", ascii + "\x00"},
+		{"an unsupported label on ASCII", "abc", "Shift_JIS", "abc"},
+		{"an unknown label", korean, "binary", korean},
 	} {
-		if got, err := readAll(t, test.text, test.declared); got != test.want || err != nil {
+		if got, err := readAll(t, test.text, Label(test.label)); got != test.want || err != nil {
 			t.Errorf("%s: decoded text = %.80q, %v; want %.80q", test.name, got, err, test.want)
 		}
 	}
 }
 
 func TestReaderRejects(t *testing.T) {
+	const (
+		declare = ` is not valid UTF-8; declare its encoding, as in "-encoding cp949" for Korean text ` +
+			`(or windows-1252 for Western European text)`
+		redeclare = `; declare the right encoding, as in "-encoding utf-8"`
+		zeroByte  = `line 1: the text has a zero byte, which is not valid in UTF-8 text; ` +
+			`if it is UTF-16, add "-encoding utf-16le" (or utf-16be)`
+		marked = `, which the file's byte order mark declares`
+	)
 	ascii := strings.Repeat("a line\n", 20_000)
-	for _, test := range []struct {
-		name, text string
-		declared   Encoding
-		want       string // a part of the error message
-	}{
-		{"windows-1252", "a\n" + fridge1252, Encoding{}, `line 2: unknown encoding: the text at "\xfchlschrank"`},
-		{"a last letter", "a\nCaf\xe9", Encoding{}, "line 2: unknown encoding"},
-		{"lines that end with CR", "a\rb\r" + fridge1252, Encoding{}, "line 3: unknown encoding"},
-		{"Shift JIS", bikeSJIS, Encoding{}, "iconv -f CP932 -t UTF-8"},
-		{"GBK after much ASCII", ascii + errorGBK + ascii, Encoding{}, "line 20001: unknown encoding"},
-		{"one GBK word, repeated", strings.Repeat("\xb1\xb1\xbe\xa9\n", 500), Encoding{},
-			"line 1: unknown encoding"},
-		{"default label on CP1251", arbat1251, Label("iso-8859-1"), "line 1: unknown encoding"},
-		{"UTF-8 and a bad byte", "Zürich\nab\xff\n", Encoding{}, "line 2: unknown encoding"},
-		{"UTF-8, then CP949", korean + ascii + koreanCP949, Encoding{}, "line 20002: the text at"},
-		{"CP949, then a bad byte", koreanCP949 + ascii + "\xff", Encoding{},
-			`line 20002: the text at "\xff" is not valid CP949`},
-		{"declared UTF-8", koreanCP949, encodingNamed(t, "utf-8"), "is not valid UTF-8"},
-		{"a UTF-8 mark on CP949", "\ufeff" + koreanCP949, Encoding{}, "is not valid UTF-8"},
-		{"an undefined byte", "a\n\xe9\x81", encodingNamed(t, "cp1252"),
-			`line 2: the text at "\x81" is not valid WINDOWS-1252`},
-		{"an unpaired surrogate", "\xff\xfe\n\x00\x00\xd8a\x00", Encoding{}, "line 2: the text at"},
-		{"half a unit", "a\x00b\x00c", Encoding{}, "is not valid UTF-16LE"},
-		{"unsupported", "a\n" + errorGBK, Label("gb2312"),
-			"line 2: the encoding GBK is not supported. Convert the file: iconv -f GBK"},
-		{"UTF-32", "\xff\xfe\x00\x00a\x00\x00\x00", Encoding{}, "iconv -f UTF-32 "},
-		{"UTF-32 without a mark", "a\x00\x00\x00", Encoding{}, "iconv -f UTF-32LE "},
+	for _, test := range []struct{ text, label, want string }{
+		{"\xc0\xc7\xc0\xda", "", `line 1: the text at "\xc0\xc7\xc0\xda"` + declare}, // 의자
+		{"a\n" + fridge1252, "utf-8", `line 2: the text at "\xfchlschrank"` + declare},
+		{"a\nCaf\xe9", "", `line 2: the text at "\xe9"` + declare},
+		{"a\rb\r\xff\rc", "", `line 3: the text at "\xff"` + declare},
+		{korean + ascii + "\xff\n", "", `line 20002: the text at "\xff"` + declare},
+		{"의", "cp949", `line 1: the text at "\xec\x9d\x98" is not valid CP949` + redeclare},
+		{"\xe9\x81", "cp1252", `line 1: the text at "\x81" is not valid WINDOWS-1252` + redeclare},
+		{"a\x00c", "utf-16le", `line 1: the text at "c" is not valid UTF-16LE` + redeclare},
+		{"a\x00b\x00", "", zeroByte},
+		{"\x00a\x00b", "", zeroByte},
+		{"\ufeff\xb0", "cp949", `line 1: the text at "\xb0" is not valid UTF-8` + marked},
+		{"\xff\xfe\n\x00\x00\xd8", "", `line 2: the text at "\x00\xd8" is not valid UTF-16LE` + marked},
+		{"a\n" + errorGBK, "gb2312", "line 2: the encoding GBK is not supported; " +
+			"convert the file: iconv -f GBK -t UTF-8 FILE > NEW_FILE"},
+		{"\xff\xfe\x00\x00a\x00\x00\x00", "", "line 1: the encoding UTF-32 is not supported; " +
+			"convert the file: iconv -f UTF-32 -t UTF-8 FILE > NEW_FILE"},
 	} {
-		got, err := readAll(t, test.text, test.declared)
-		if _, ok := errors.AsType[*Error](err); !ok || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("%s: decoded text = %.80q, %v; want an *Error that contains %s",
-				test.name, got, err, test.want)
+		_, err := readAll(t, test.text, Label(test.label))
+		if got := fmt.Sprint(Explain(err, Flag)); got != test.want {
+			t.Errorf("the error for %.80q as %q is\n%s, want\n%s", test.text, test.label, got, test.want)
 		}
 	}
-	source := io.MultiReader(strings.NewReader(koreanCP949), iotest.ErrReader(iotest.ErrTimeout))
-	if _, err := io.ReadAll(NewDecoder(source, Encoding{})); err != iotest.ErrTimeout {
-		t.Errorf("ReadAll returned %v, want the source's error", err)
-	}
-}
-
-// Every text is valid CP949, and decodes to common Korean syllables. Only the first two really are
-// Korean, and the Reader must reject the others.
-func TestKoreanDetection(t *testing.T) {
-	for text, want := range map[string]bool{
-		"\xbc\xad\xbf\xef":         true,  // 서울
-		"\xbb\xf5\xba\xfb\xb5\xbf": true,  // 새빛동
-		"\xb1\xb1\xbe\xa9":         false, // 北京 in GBK
-		"\xb3\xc9\xb6\xbc":         false, // 成都 in GBK
-		"\xc5\xec\xb5\xfe":         false, // 東京 in EUC-JP
-		"\xb0\xaa\xb6\xaf":         false, // 高雄 in Big5
-		"\xc1\xc0\xc7\xc0":         false, // БАЗА in CP1251
-	} {
-		if got, err := readAll(t, text, Encoding{}); (err == nil) != want {
-			t.Errorf("decoding %q = %q, %v; want it accepted as Korean: %v", text, got, err, want)
+	for _, text := range []string{"", korean, ascii} {
+		source := io.MultiReader(strings.NewReader(text), iotest.ErrReader(iotest.ErrTimeout))
+		if _, err := io.ReadAll(NewDecoder(source, Encoding{})); Explain(err, Flag) != iotest.ErrTimeout {
+			t.Errorf("ReadAll after %d bytes returned %v, want the source's error", len(text), err)
 		}
-	}
-}
-
-// TestLongKorean checks that a text with a clearly Korean start is accepted, even if many rare
-// characters follow. Here, the entire table of KS X 1001 follows.
-func TestLongKorean(t *testing.T) {
-	var text []byte
-	for _, c := range "역삼동에서 자전거와 의자를 팝니다. 직거래만 가능합니다" + ksx1001 {
-		if lead, trail, ok := encodeCP949(c); ok {
-			text = append(text, byte(lead), byte(trail))
-		}
-	}
-	if _, err := readAll(t, string(text), Encoding{}); err != nil {
-		t.Error(err)
 	}
 }
 
@@ -254,12 +204,11 @@ func TestConvertUTF16(t *testing.T) {
 		"": "", "{": "{", "{}": "{}", "한": "한", "ab\x00": "ab\x00",
 		// A byte order mark is converted, not removed.
 		"\xff\xfe": "\ufeff", "\xfe\xff\x00a": "\ufeffa",
-		// Without a mark, the zero byte shows the byte order.
-		"a\x00": "a", "\x00a": "a",
-		"a\x00\x3e\xd8\x55\xdd!\x00": "a🥕!",                        // a surrogate pair
-		"a\x00\x3e\xd8!\x00\x55\xdd": "a\xed\xa0\xbe!\xed\xb5\x95", // two unpaired surrogates
-		"a\x00\x3e\xd8":              "a\xed\xa0\xbe",              // half of a pair at the end
-		"a\x00b":                     `a\x62`,                      // an odd byte at the end
+		"a\x00":                         "a\x00",                           // without a mark or a declaration, it is not UTF-16
+		"\xff\xfe\x3e\xd8\x55\xdd!\x00": "\ufeff🥕!",                        // a surrogate pair
+		"\xff\xfe\x3e\xd8!\x00\x55\xdd": "\ufeff\xed\xa0\xbe!\xed\xb5\x95", // two unpaired surrogates
+		"\xff\xfe\x3e\xd8":              "\ufeff\xed\xa0\xbe",              // half of a pair at the end
+		"\xff\xfeb":                     "\ufeff" + `\x62`,                 // an odd byte at the end
 	} {
 		got, err := io.ReadAll(ConvertUTF16(bufio.NewReader(strings.NewReader(input)), Encoding{}))
 		if string(got) != want || err != nil {
@@ -268,30 +217,16 @@ func TestConvertUTF16(t *testing.T) {
 	}
 }
 
-func TestDecodeLines(t *testing.T) {
-	for _, test := range []struct {
-		name, text  string
-		declared    Encoding
-		want        string
-		firstKorean int // the number of the first line that is detected as CP949, or 0
-	}{
-		{"CP949", "a\n" + koreanCP949 + chickenCP949, Encoding{}, "a\n" + korean + "치킨", 2},
-		{"mixed", "Köln Zürich\n" + korean + koreanCP949 + "21\xb0C\n", Encoding{},
-			"Köln Zürich\n" + korean + korean + "21\xb0C\n", 3},
-		{"GBK", errorGBK + "\n", Encoding{}, errorGBK + "\n", 0},
-		{"a line that looks Korean among GBK", errorGBK + bikeSJIS + "\n\xbc\xad\xbf\xef\n",
-			Encoding{}, errorGBK + bikeSJIS + "\n\xbc\xad\xbf\xef\n", 0},
-		{"declared", arbat1251 + "\n\x98\xe0\n", Label("cp1251"), "Арбат \n\x98\xe0\n", 0},
-		{"declared, with lines in UTF-8", arbat1251 + "\nКрасная площадь\n", Label("cp1251"),
-			"Арбат \nКрасная площадь\n", 0},
-		{"default label", fridge1252 + "\nZürich", Label("iso-8859-1"), "Kühlschrank\nZürich", 0},
-		{"default label on cut UTF-8", "Zürich \xc3\n", Label("iso-8859-1"), "Zürich \xc3\n", 0},
-		{"unsupported", bikeSJIS, Label("sjis"), bikeSJIS, 0},
+func TestDecodeLinesKeepsInvalidLines(t *testing.T) {
+	for _, test := range []struct{ text, label, want string }{
+		{koreanCP949, "", koreanCP949},
+		{"a\n" + koreanCP949 + chickenCP949, "cp949", "a\n" + korean + "치킨"},
+		{"\ufeff치킨\n" + chickenCP949, "cp949", "\ufeff치킨\n" + chickenCP949},
+		{"\xe0\x98\n" + arbat1251, "cp1251", "\xe0\x98\nАрбат "},
+		{bikeSJIS, "sjis", bikeSJIS},
 	} {
-		got, first := DecodeLines([]byte(test.text), '\n', test.declared)
-		if string(got) != test.want || first != test.firstKorean {
-			t.Errorf("%s: DecodeLines = %q, %d; want %q, %d",
-				test.name, got, first, test.want, test.firstKorean)
+		if got := DecodeLines([]byte(test.text), '\n', Label(test.label)); string(got) != test.want {
+			t.Errorf("DecodeLines(%q, %q) = %q, want %q", test.text, test.label, got, test.want)
 		}
 	}
 }

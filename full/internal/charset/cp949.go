@@ -55,27 +55,6 @@ var cp949Table = func() (table [(0xff - minLead) * trailCount]uint16) {
 	return table
 }()
 
-// cp949Index is the inverse of cp949Table. It maps a character to its index in that table plus 1,
-// or to 0 if CP949 lacks the character.
-var cp949Index = func() (table [1 << 16]uint16) {
-	for code, c := range cp949Table {
-		if c != 0 {
-			table[c] = uint16(code + 1)
-		}
-	}
-	return table
-}()
-
-// encodeCP949 returns the two bytes of a non-ASCII character. ok is false if CP949 lacks the
-// character.
-func encodeCP949(r rune) (lead, trail int, ok bool) {
-	if r >= rune(len(cp949Index)) || cp949Index[r] == 0 {
-		return 0, 0, false
-	}
-	code := int(cp949Index[r]) - 1
-	return code/trailCount + minLead, code%trailCount + minTrail, true
-}
-
 // decodeCP949 returns the first character of text and its length in bytes. The length is 0 if the
 // character is invalid or incomplete.
 func decodeCP949(text []byte) (r rune, n int) {

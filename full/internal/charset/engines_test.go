@@ -49,7 +49,7 @@ func TestCodePagesMatchIconv(t *testing.T) {
 // TestIconvKnowsUnsupportedNames checks that iconv accepts the encoding names in those commands.
 func TestIconvKnowsUnsupportedNames(t *testing.T) {
 	for name := range aliases {
-		if (Encoding{name: name}).isSupported() {
+		if (Encoding{name: name}).IsSupported() {
 			continue
 		}
 		iconv := exec.Command("iconv", "-f", strings.ToUpper(name), "-t", "UTF-8")

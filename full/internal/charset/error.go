@@ -2,75 +2,87 @@ package charset
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 )
 
 const excerptBytes = 24
 
-// Error reports a line that cannot be decoded.
+// Error reports text that cannot be decoded. [Explain] adds the option that declares an encoding.
 type Error struct {
-	Line int64 // starting at 1
-	Problem
+	Line     int64 // starting at 1; 0 if the text has no lines
+	Encoding Encoding
+	excerpt  []byte // a few bytes of the text, starting at the first invalid one
+	marked   bool   // a byte order mark chose the encoding, so a declaration would not help
 }
 
-// Error implements error. Its advice covers both the command-line tools and uploads over HTTP.
-func (e *Error) Error() string {
-	if e.IsUnsupported() {
-		return fmt.Sprintf("line %d: %v. Convert the file: %s", e.Line, e.Problem, e.Iconv())
-	}
-	return fmt.Sprintf("line %d: %v. Declare the encoding, for example with -encoding windows-1252 "+
-		"(over HTTP, with charset=windows-1252 in Content-Type), or convert the file, for example "+
-		"from Shift JIS: %s", e.Line, e.Problem, iconvCommand("cp932"))
-}
-
-// Problem describes text that cannot be decoded.
-type Problem struct {
-	Encoding Encoding // the zero value if the encoding is uncertain
-	Excerpt  string   // a few bytes of the text, starting at the first invalid one
-}
-
-// NewProblem returns the Problem for a text whose first byte is invalid in the encoding e. Pass the
+// NewError returns the error for a text whose first byte is invalid in the encoding e. Pass the
 // remainder that Decode returned.
-func NewProblem(e Encoding, rest []byte) Problem {
+func NewError(e Encoding, rest []byte) *Error {
 	rest = rest[:min(len(rest), excerptBytes)]
 	if end := bytes.IndexAny(rest, "\r\n"); end > 0 {
 		rest = rest[:end]
 	}
-	return Problem{Encoding: e, Excerpt: string(rest)}
+	return &Error{Encoding: e, excerpt: bytes.Clone(rest)}
 }
 
-// IsUnsupported reports whether the encoding is known but cannot be decoded by this package.
-func (p Problem) IsUnsupported() bool { return p.Encoding.IsDeclared() && !p.Encoding.isSupported() }
-
-// Iconv returns an iconv command that converts the file to UTF-8. The command names the source
-// encoding only if that encoding is known but unsupported. Otherwise the command has a placeholder
-// for the user to fill in.
-func (p Problem) Iconv() string {
-	if p.IsUnsupported() {
-		return iconvCommand(p.Encoding.name)
+// Error implements error.
+func (e *Error) Error() string {
+	if e.Line == 0 {
+		return e.Reason()
 	}
-	return iconvCommand("ENCODING")
+	return fmt.Sprintf("line %d: %s", e.Line, e.Reason())
 }
 
-// String describes the problem without advice.
-func (p Problem) String() string {
-	if p.IsUnsupported() {
-		return fmt.Sprintf("the encoding %s is not supported", strings.ToUpper(p.Encoding.name))
+// Reason returns the message without the line number.
+func (e *Error) Reason() string {
+	name := strings.ToUpper(e.Encoding.name)
+	switch {
+	case !e.Encoding.IsSupported():
+		return fmt.Sprintf("the encoding %s is not supported; convert the file: %s",
+			name, iconvCommand(name))
+	case e.isZeroByte():
+		return "the text has a zero byte, which is not valid in " + name + " text"
 	}
 	var excerpt strings.Builder
-	for _, c := range []byte(p.Excerpt) {
+	for _, c := range e.excerpt {
 		if c < ' ' || c > '~' {
 			fmt.Fprintf(&excerpt, `\x%02x`, c)
 		} else {
 			excerpt.WriteByte(c)
 		}
 	}
-	if p.Encoding.IsDeclared() {
-		return fmt.Sprintf(`the text at "%s" is not valid %s`, &excerpt, strings.ToUpper(p.Encoding.name))
+	reason := fmt.Sprintf(`the text at "%s" is not valid %s`, &excerpt, name)
+	if e.marked {
+		reason += ", which the file's byte order mark declares"
 	}
-	return fmt.Sprintf(`unknown encoding: the text at "%s" is not UTF-8, and not clearly Korean CP949`,
-		&excerpt)
+	return reason
+}
+
+func (e *Error) isZeroByte() bool { return e.excerpt[0] == 0 && !e.Encoding.IsUTF16() }
+
+// These are the usual options of [Explain].
+const (
+	Flag      = "-encoding "
+	Parameter = "Content-Type: text/plain; charset="
+)
+
+// Explain adds advice to an error that a declared encoding could fix, and returns any other error
+// unchanged. option is the text that the user types before the name of an encoding, such as
+// [Flag] or [Parameter].
+func Explain(err error, option string) error {
+	e, ok := errors.AsType[*Error](err)
+	switch {
+	case !ok || e.marked || !e.Encoding.IsSupported():
+		return err
+	case e.isZeroByte():
+		return fmt.Errorf("%w; if it is UTF-16, add \"%sutf-16le\" (or utf-16be)", err, option)
+	case e.Encoding != UTF8:
+		return fmt.Errorf("%w; declare the right encoding, as in \"%sutf-8\"", err, option)
+	}
+	return fmt.Errorf("%w; declare its encoding, as in \"%scp949\" for Korean text "+
+		"(or windows-1252 for Western European text)", err, option)
 }
 
 func iconvCommand(from string) string {

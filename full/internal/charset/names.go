@@ -75,6 +75,3 @@ func normalize(name string) string {
 	name = punctuation.ReplaceAllString(strings.ToLower(name), "")
 	return vendorPrefix.ReplaceAllString(name, "$1")
 }
-
-// lookup returns the name of the Encoding that has this name or alias, or "".
-func lookup(name string) string { return names[normalize(name)] }

@@ -1,4 +1,5 @@
-// Package csvtable reads CSV files (RFC 4180) as spreadsheets export them. Values may be separated by
+// Package csvtable reads CSV files (RFC 4180) as spreadsheets export them. Package encoding/csv
+// parses the rows, and this package finds the separator and the header. Values may be separated by
 // commas, semicolons, tabs or vertical bars. The header may be preceded by title rows, empty rows,
 // or Excel's "sep=;" line. The input must be UTF-8; use package charset to convert other encodings.
 //
@@ -8,6 +9,7 @@ package csvtable
 import (
 	"bufio"
 	"bytes"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -25,8 +27,8 @@ const (
 // Reader reads the rows that follow a table's header.
 type Reader struct {
 	Header       []string // the column names without surrounding spaces; "" for a column without a name
-	rows         *rowReader
-	skippedLines int // the lines of the file that the rowReader never sees: 1 if there is a "sep=" line
+	rows         *csv.Reader
+	skippedLines int // the lines of the file that rows never sees: 1 if there is a "sep=" line
 	namedColumns int // the number of columns up to the last one with a name
 }
 
@@ -40,19 +42,23 @@ var ErrNotCSV = errors.New(
 var ErrExtraCells = errors.New("the row has more cells than the header; " +
 	"put quotes around a value that contains the separator, or give the extra column a name")
 
+// ErrStrayQuote means that a row has a misplaced quote. Next wraps it in an error with the line
+// number.
+var ErrStrayQuote = errors.New("the row has a stray quote; " + quoteAdvice)
+
+const quoteAdvice = `put quotes around the value, and double each quote in it, as in "27"" screen"`
+
 // New reads the header of a table.
 func New(text io.Reader) (*Reader, error) {
-	input := bufio.NewReaderSize(text, sampleBytes)
-	if mark, _ := input.Peek(3); string(mark) == "\ufeff" {
-		input.Discard(len(mark))
-	}
-	sample, err := input.Peek(sampleBytes)
+	raw := bufio.NewReaderSize(text, sampleBytes)
+	sample, err := raw.Peek(sampleBytes)
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
-	if hasCRLineEndings(sample) {
-		input = bufio.NewReaderSize(crToLFReader{input}, sampleBytes)
-		sample, _ = input.Peek(sampleBytes)
+	input := bufio.NewReaderSize(newlineReader{raw, hasCRLineEndings(sample)}, sampleBytes)
+	sample, err = input.Peek(sampleBytes)
+	if err != nil && err != io.EOF {
+		return nil, err
 	}
 	skippedLines := 0
 	// Skip Excel's "sep=;" line. The separator is detected from the rows anyway.
@@ -66,13 +72,13 @@ func New(text io.Reader) (*Reader, error) {
 		return nil, ErrNotCSV
 	}
 	r := &Reader{rows: newRowReader(input, separator), skippedLines: skippedLines}
-	// Read past the title rows. The last row that this loop reads is the header.
-	for range titleRows + 1 {
-		if r.Header, _, err = r.rows.read(); err != nil {
-			return nil, fmt.Errorf("read the header row: %w", err)
-		}
+	for range titleRows {
+		r.rows.Read() // a title is not a row of the table, so it may have stray quotes
 	}
-	r.Header = append([]string(nil), r.Header...)
+	r.Header, _, err = r.readRow()
+	if err != nil {
+		return nil, fmt.Errorf("read the header row: %w", err)
+	}
 	for i, name := range r.Header {
 		r.Header[i] = strings.TrimSpace(name)
 		if isFilled(name) {
@@ -80,6 +86,13 @@ func New(text io.Reader) (*Reader, error) {
 		}
 	}
 	return r, nil
+}
+
+func newRowReader(text io.Reader, separator rune) *csv.Reader {
+	rows := csv.NewReader(text)
+	rows.Comma = separator
+	rows.FieldsPerRecord = -1 // rows can have different lengths
+	return rows
 }
 
 // hasCRLineEndings reports whether lines end with a carriage return only. It ignores line feeds
@@ -99,17 +112,29 @@ func hasCRLineEndings(sample []byte) bool {
 	return foundCR
 }
 
-// crToLFReader replaces carriage returns with line feeds, for files from spreadsheets on a Mac.
-type crToLFReader struct{ text io.Reader }
+// newlineReader converts the two line endings that encoding/csv does not accept. Spreadsheets on a
+// Mac write CR. A program on Windows writes CR CR LF if it writes CRLF to a file in text mode.
+type newlineReader struct {
+	text   *bufio.Reader
+	onlyCR bool
+}
 
-func (c crToLFReader) Read(p []byte) (int, error) {
-	n, err := c.text.Read(p)
-	for i, b := range p[:n] {
-		if b == '\r' {
-			p[i] = '\n'
+func (r newlineReader) Read(p []byte) (int, error) {
+	for i := range p {
+		c, err := r.text.ReadByte()
+		if err != nil {
+			return i, err
 		}
+		if c == '\r' && r.onlyCR {
+			c = '\n'
+		} else if c == '\r' {
+			if next, _ := r.text.Peek(2); string(next) == "\r\n" {
+				r.text.Discard(1)
+			}
+		}
+		p[i] = c
 	}
-	return n, err
+	return len(p), nil
 }
 
 // rowShape describes a row in the sample.
@@ -122,14 +147,15 @@ type rowShape struct {
 // detectLayout tries each separator on the sample, and returns the one with which the most rows
 // have the same number of cells. It also returns the number of rows above the header. The separator
 // is 0 if none of them gives a table with a header.
-func detectLayout(sample []byte) (separator byte, titleRows int) {
+func detectLayout(sample []byte) (separator rune, titleRows int) {
 	bestRowCount := 0
-	for _, s := range []byte(separators) {
+	for _, s := range separators {
 		rows, rowsByWidth := newRowReader(bytes.NewReader(sample), s), map[int]int{}
 		var shapes []rowShape
 		for len(shapes) < sampleRows {
-			row, _, err := rows.read()
-			if err != nil {
+			// After a stray quote, the row has the cells that precede it.
+			row, err := rows.Read()
+			if err == io.EOF {
 				break
 			}
 			rowsByWidth[len(row)]++
@@ -190,20 +216,38 @@ func isFilled(cell string) bool { return strings.TrimSpace(cell) != "" }
 func isNumber(cell string) bool { return isFilled(cell) && strings.Trim(cell, "0123456789. ") == "" }
 
 // Next returns the next row that is not empty, with one value for each column, and its line number.
-// The values are valid until the next call. It returns io.EOF at the end. If the error wraps
-// ErrExtraCells, Next also returns the row, and you can continue to read.
+// It returns io.EOF at the end. If the error wraps ErrStrayQuote or ErrExtraCells, you can continue
+// to read. With ErrExtraCells, Next also returns the row.
 func (r *Reader) Next() (values []string, line int, err error) {
 	for !slices.ContainsFunc(values, isFilled) {
-		values, line, err = r.rows.read()
+		values, line, err = r.readRow()
 		if err != nil {
-			return nil, 0, err
+			return nil, line, err
 		}
 	}
 	// Pad the row with empty values, in case it is shorter than the header.
-	values = append(values, make([]string, len(r.Header))...)
-	line += r.skippedLines
+	values = append(values, make([]string, max(0, len(r.Header)-len(values)))...)
 	if slices.ContainsFunc(values[r.namedColumns:], isFilled) {
 		err = fmt.Errorf("line %d: %w", line, ErrExtraCells)
 	}
 	return values[:len(r.Header)], line, err
+}
+
+// readRow returns the next row, and the number of its first line.
+func (r *Reader) readRow() (values []string, line int, err error) {
+	values, err = r.rows.Read()
+	if parseErr, ok := errors.AsType[*csv.ParseError](err); ok {
+		line = parseErr.StartLine + r.skippedLines
+		if parseErr.Line == parseErr.StartLine {
+			return nil, line, fmt.Errorf("line %d: %w", line, ErrStrayQuote)
+		}
+		// The quote may have swallowed other rows, so it is unknown where the next row starts.
+		return nil, line, fmt.Errorf("lines %d to %d: a quote is not closed, or is misplaced; %s",
+			line, parseErr.Line+r.skippedLines, quoteAdvice)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	line, _ = r.rows.FieldPos(0)
+	return values, line + r.skippedLines, nil
 }

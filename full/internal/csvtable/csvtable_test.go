@@ -16,12 +16,13 @@ func TestNew(t *testing.T) {
 	// each row's number and its values in brackets. The second row ends with two empty values.
 	const want = "[이름 가격 메모] 1 [의자 1,000 한 개] 2 [책상  ] "
 	for name, text := range map[string]string{
-		"plain":      "이름,가격,메모\n의자,\"1,000\",한 개\n책상,,\n",
-		"semicolons": "\ufeff이름;가격;메모\r\n의자;1,000;한 개\r\n책상;;\r\n",
-		"Excel":      "sep=;\n이름;가격;메모\n의자;1,000;한 개\n책상\n",
-		"tabs":       "이름\t가격 \t메모\n의자\t1,000\t한 개\n책상\t\t\n",
-		"Mac":        "이름,가격,메모\r의자,\"1,000\",한 개\r책상,,\r",
-		"titles":     "중고 물건, 2026년\n,,\n\n이름,가격,메모\n의자,\"1,000\",한 개\n,,\n책상,,\n",
+		"plain":               "이름,가격,메모\n의자,\"1,000\",한 개\n책상,,\n",
+		"semicolons":          "이름;가격;메모\r\n의자;1,000;한 개\r\n책상;;\r\n",
+		"Excel":               "sep=;\n이름;가격;메모\n의자;1,000;한 개\n책상\n",
+		"tabs":                "이름\t가격 \t메모\n의자\t1,000\t한 개\n책상\t\t\n",
+		"Mac":                 "이름,가격,메모\r의자,\"1,000\",한 개\r책상,,\r",
+		"a title with quotes": "\"새\" 물건, 27\" 화면\n이름,가격,메모\n의자,\"1,000\",한 개\n책상,,\n",
+		"titles":              "중고 물건, 2026년\n,,\n\n이름,가격,메모\n의자,\"1,000\",한 개\n,,\n책상,,\n",
 	} {
 		r, err := csvtable.New(strings.NewReader(text))
 		if err != nil {
@@ -89,6 +90,42 @@ func TestRowsWithMissingOrExtraCells(t *testing.T) {
 			} else if err == nil {
 				got += " " + strings.Join(values, "|")
 			}
+		}
+		if got != want {
+			t.Errorf("reading %q gives %q, want %q", text, got, want)
+		}
+	}
+}
+
+// A stray quote never changes a value, and never hides another row.
+func TestStrayQuotes(t *testing.T) {
+	// Each text follows the header a,b. It maps to its rows, each after its line number. "!" stands
+	// for ErrStrayQuote, and any other error is shown up to its colon.
+	for text, want := range map[string]string{
+		`"27"" wheel",1`:                  `2[27" wheel 1] `,
+		"27\" wheel,1\nb,\"2\"\n":         "2! 3[b 2] ",
+		"\"new\" bike,1\nb,2\n":           "2! 3[b 2] ",
+		"\"x\ny\",1\nb,\"new\" bike\nc,3": "2[x\ny 1] 4! 5[c 3] ",
+		"a,1\n\"never closed,1\nb,2\nc,3": "2[a 1] lines 3 to 5",
+		"\"never closed,1\nb,\"2\"\nc,3":  "lines 2 to 3",
+	} {
+		r, err := csvtable.New(strings.NewReader("a,b\n" + text))
+		if err != nil {
+			t.Fatalf("New with the rows %q: %v", text, err)
+		}
+		got := ""
+		for {
+			values, line, err := r.Next()
+			if errors.Is(err, csvtable.ErrStrayQuote) {
+				got += fmt.Sprint(line, "! ")
+				continue
+			}
+			if err != nil {
+				location, _, _ := strings.Cut(err.Error(), ":")
+				got += strings.TrimSuffix(location, "EOF")
+				break
+			}
+			got += fmt.Sprintf("%d%s ", line, values)
 		}
 		if got != want {
 			t.Errorf("reading %q gives %q, want %q", text, got, want)

@@ -29,28 +29,44 @@ type content interface {
 	// consumed returns how many bytes of the input, before decoding, were read to produce the text
 	// up to the given offset. It is used for the progress bar.
 	consumed(offset int64) int64
+	// batchEncoding returns the encoding to declare for each batch of the text.
+	batchEncoding() charset.Encoding
+}
+
+// chooseBatchEncoding returns the encoding to declare for the batches of the input that starts with
+// head. A byte order mark overrides the declared encoding, but only the first batch has that mark.
+// UTF-16 needs no declaration, because it is converted to UTF-8 before it is sent.
+func chooseBatchEncoding(head []byte, declared charset.Encoding) charset.Encoding {
+	if chosen, _ := charset.Choose(head, declared); chosen != declared || chosen.IsUTF16() {
+		return charset.Encoding{}
+	}
+	return declared
 }
 
 // openContent returns the text of the first size bytes of a file. It fails if the file is
 // compressed in a format other than gzip.
 func openContent(file io.ReaderAt, size int64, encoding charset.Encoding) (content, error) {
 	head := bufio.NewReader(io.NewSectionReader(file, 0, size))
-	magic, _ := head.Peek(4)
+	magic, _ := head.Peek(4) // also enough for a byte order mark
 	if slices.Contains(unsupportedMagics, string(magic)) {
 		return nil, errors.New("only gzip compression is supported; decompress the file first")
 	}
 	section := io.NewSectionReader(file, 0, size)
 	isGzip := strings.HasPrefix(string(magic), gzipMagic)
-	// ConvertUTF16 returns the same reader if the text is not UTF-16.
-	if !isGzip && charset.ConvertUTF16(head, encoding) == head {
-		return plainContent{section}, nil
+	if chosen, _ := charset.Choose(magic, encoding); !isGzip && !chosen.IsUTF16() {
+		return plainContent{section, chooseBatchEncoding(magic, encoding)}, nil
 	}
-	text := &streamContent{file: section, encoding: encoding}
+	text := &streamContent{file: section, declared: encoding}
 	return text, text.start(section)
 }
 
-// plainContent is a file that needs no decoding, and can be read at any offset.
-type plainContent struct{ file *io.SectionReader }
+// plainContent is a file that is sent as it is, and can be read at any offset.
+type plainContent struct {
+	file     *io.SectionReader
+	encoding charset.Encoding // of the batches
+}
+
+func (c plainContent) batchEncoding() charset.Encoding { return c.encoding }
 
 func (c plainContent) read(start, end int64) ([]byte, error) {
 	text := make([]byte, max(0, min(end, c.file.Size())-start))
@@ -73,10 +89,10 @@ func (c plainContent) consumed(offset int64) int64 { return offset }
 // file again from the beginning.
 type streamContent struct {
 	file     *io.SectionReader // nil for a pipe
-	encoding charset.Encoding
+	declared charset.Encoding
 
 	reader     io.Reader
-	fromUTF16  bool
+	encoding   charset.Encoding // of the batches
 	inputBytes int64
 	buffer     []byte
 	offset     int64 // the position of buffer[0] in the text
@@ -92,10 +108,13 @@ func (c *streamContent) start(source io.Reader) error {
 	if err != nil {
 		return err
 	}
-	converted := charset.ConvertUTF16(inflated, c.encoding)
-	c.reader, c.fromUTF16 = converted, converted != inflated
+	head, _ := inflated.Peek(charset.MaxMarkBytes)
+	c.encoding = chooseBatchEncoding(head, c.declared)
+	c.reader = charset.ConvertUTF16(inflated, c.declared)
 	return nil
 }
+
+func (c *streamContent) batchEncoding() charset.Encoding { return c.encoding }
 
 func (c *streamContent) read(start, end int64) ([]byte, error) {
 	if start < c.offset {

@@ -160,13 +160,13 @@ func (in *ingest) labelQuery(path string) string {
 	return query.Encode()
 }
 
-// charsetParameter returns the suffix of Content-Type that declares the encoding, or "" if the user
-// did not specify an encoding.
-func (in *ingest) charsetParameter() string {
-	if !in.encoding.IsDeclared() {
+// charsetParameter returns the suffix of Content-Type that declares an encoding, or "" for the zero
+// value.
+func charsetParameter(encoding charset.Encoding) string {
+	if !encoding.IsDeclared() {
 		return ""
 	}
-	return "; charset=" + in.encoding.String()
+	return "; charset=" + encoding.String()
 }
 
 // newPosition returns the position at the start of a file. The position's ID is part of the
@@ -179,7 +179,7 @@ func (in *ingest) newPosition(path string, randomID bool) *position {
 	if randomID || in.resend {
 		id = rand.Text()
 	}
-	options := in.formatQuery(in.format) + in.charsetParameter()
+	options := in.formatQuery(in.format) + charsetParameter(in.encoding)
 	now := in.Now()
 	return &position{File: path, ID: id, Line: 1, Options: options, Since: now, lastSeen: now}
 }
@@ -212,7 +212,7 @@ func (in *ingest) sendStream(ctx context.Context, name string) error {
 		defer pipe.Close()
 		source, label = pipe, printablePath(name)
 	}
-	text := &streamContent{encoding: in.encoding}
+	text := &streamContent{declared: in.encoding}
 	if err := text.start(source); err != nil {
 		return err
 	}

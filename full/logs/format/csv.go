@@ -1,10 +1,11 @@
 package format
 
 import (
+	"bufio"
 	"bytes"
+	"encoding/csv"
 	"strings"
 
-	"dongne/full/internal/charset"
 	"dongne/full/logs/line"
 )
 
@@ -13,8 +14,8 @@ const (
 	maxTitleRows = 10 // the maximum number of rows above the header, including empty ones
 	sampleRows   = 20 // the number of rows that are checked to decide whether a text is a table
 	sampleBytes  = 256 << 10
-	// maxQuotedBytes limits the length of a quoted value. If no closing quote follows within this
-	// length, the opening quote is treated as an ordinary character.
+	// maxQuotedBytes limits how far a record can continue after its first line. Without a limit, a
+	// quote that is never closed would hold back all later lines of a growing file.
 	maxQuotedBytes = 64 << 10
 	// These constants decide whether a cell is a plausible column name.
 	maxNameBytes      = 100
@@ -30,6 +31,8 @@ type Table struct {
 	separator   byte
 	columns     []string
 	timeColumns []int // the columns whose names suggest a time, in order of precedence
+
+	input *bufio.Reader // reused, so that a csv.Reader for each record needs no buffer of its own
 }
 
 // Table returns the CSV table in text, or nil if there is none. If there is one, later calls to
@@ -86,8 +89,8 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 // because pandas, for example, does not name its index column.
 func (t *Table) parseHeader() bool {
 	names := 0
-	for _, cell := range t.splitRecord(t.Head, 0) {
-		cell = strings.TrimSpace(strings.TrimPrefix(cell, "\uFEFF"))
+	for _, cell := range t.splitRecord(bytes.TrimPrefix(t.Head, byteOrderMark), 0) {
+		cell = strings.TrimSpace(cell)
 		if cell != "" {
 			names++
 		}
@@ -97,17 +100,10 @@ func (t *Table) parseHeader() bool {
 		}
 		t.columns = append(t.columns, cell)
 	}
-	for _, stamp := range line.TimeCells(decodeNames(t.columns)) {
+	for _, stamp := range line.TimeCells(t.columns) {
 		t.timeColumns = append(t.timeColumns, stamp.Index)
 	}
 	return names > 1
-}
-
-// decodeNames converts column names to UTF-8, so that the time column can be found by its name.
-// This is needed because the ingest command detects tables in text that has not been decoded.
-func decodeNames(columns []string) []string {
-	names, _ := charset.DecodeLines([]byte(strings.Join(columns, "\n")), '\n', charset.Encoding{})
-	return strings.Split(string(names), "\n")
 }
 
 // hasTimedRecords reports whether at least half of the first records are usable. A usable record
@@ -142,84 +138,61 @@ func splitsFraction(record []byte, firstCell string, clock line.Clock) bool {
 	return ok && found.End > len(firstCell) && strings.Contains(firstCell, ":")
 }
 
-// Next returns the length of the first record of text, including its newline. mayGrow specifies
-// that more text might be appended later. In that case, Next returns 0 if the record might be
-// incomplete.
+// newReader returns a reader for the first record of text.
+func (t *Table) newReader(text []byte) *csv.Reader {
+	if t.input == nil {
+		t.input = bufio.NewReader(nil)
+	}
+	t.input.Reset(bytes.NewReader(text))
+	records := csv.NewReader(t.input)
+	records.Comma = rune(t.separator)
+	return records
+}
+
+// Next returns the length of the first record of text, including its newline. If the record has a
+// stray quote, it ends with its first line, so that it cannot swallow other records. mayGrow
+// specifies that more text might be appended later. In that case, Next returns 0 if the record
+// might be incomplete.
 func (t *Table) Next(text []byte, mayGrow bool) int {
-	atValueStart := true
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '\n':
-			return i + 1
-		case c == '"' && atValueStart:
-			end := t.findClosingQuote(text[i:])
-			isUnclosed := end < 0
-			end = max(end, 0)
-			// A quote at the very end may turn out to be the first half of an escaped quote.
-			if mayGrow && (isUnclosed || i+end+1 >= len(text)) {
-				return 0
-			}
-			i += end
-		}
-		atValueStart = text[i] == t.separator
-	}
-	if mayGrow {
+	firstLine := bytes.IndexByte(text, '\n') + 1
+	switch {
+	case firstLine == 0 && mayGrow:
 		return 0
+	case firstLine == 0:
+		return len(text)
+	case bytes.Count(text[:firstLine], []byte(`"`))%2 == 0: // the line does not end inside a value
+		return firstLine
 	}
-	return len(text)
+	limit := min(len(text), firstLine+maxQuotedBytes)
+	records := t.newReader(text[:limit])
+	_, err := records.Read()
+	end := int(records.InputOffset())
+	if err == nil && text[end-1] == '\n' {
+		return end
+	}
+	switch {
+	case end == len(text) && mayGrow:
+		return 0
+	case end == len(text) && err == nil:
+		return end
+	}
+	return firstLine
 }
 
-// findClosingQuote returns the index of the quote that closes the quoted value at the start of
-// text. It returns 0 if the opening quote turns out to be an ordinary character. It returns -1 if
-// text ends too early to decide.
-func (t *Table) findClosingQuote(text []byte) int {
-	within := text[:min(len(text), maxQuotedBytes)]
-	for i := 1; i < len(within); i++ {
-		next := bytes.IndexByte(within[i:], '"')
-		if next < 0 {
-			break
-		}
-		i += next
-		if i+1 < len(text) && text[i+1] == '"' {
-			i++
-			continue
-		}
-		if i+1 == len(text) || text[i+1] == t.separator || text[i+1] == '\r' || text[i+1] == '\n' {
-			return i
-		}
-		return 0
-	}
-	if len(text) < maxQuotedBytes {
-		return -1
-	}
-	return 0
-}
-
-// splitRecord returns the values of a record. If maxCells is not 0, it returns at most that many
-// values, and the last one contains the rest of the record. This is needed because many programs do
-// not quote a message that contains commas.
-func (t *Table) splitRecord(record []byte, maxCells int) (cells []string) {
+// splitRecord returns the values of a record. Many programs write messages without quoting them, so
+// a record that is not valid CSV is split at each separator. For the same reason, if maxCells is
+// not 0, splitRecord returns at most that many values, and the last one contains the rest.
+func (t *Table) splitRecord(record []byte, maxCells int) []string {
 	record = bytes.TrimRight(record, "\r\n")
-	for {
-		closingQuote := 0
-		if len(record) > 0 && record[0] == '"' {
-			closingQuote = max(t.findClosingQuote(record), 0)
-		}
-		toSeparator := bytes.IndexByte(record[closingQuote:], t.separator)
-		if len(cells)+1 == maxCells || toSeparator < 0 {
-			toSeparator = len(record) - closingQuote
-		}
-		cell := string(record[:closingQuote+toSeparator])
-		// Unquote the cell only if the separator directly follows the closing quote.
-		if closingQuote > 0 && toSeparator <= 1 {
-			cell = strings.ReplaceAll(cell[1:closingQuote], `""`, `"`)
-		}
-		cells = append(cells, cell)
-		if closingQuote+toSeparator == len(record) {
-			return cells
-		}
-		record = record[closingQuote+toSeparator+1:]
+	cells, err := t.newReader(record).Read()
+	if err != nil {
+		cells = strings.Split(string(record), string(t.separator))
 	}
+	if maxCells > 0 && len(cells) > maxCells {
+		rest := strings.Join(cells[maxCells-1:], string(t.separator))
+		cells = append(cells[:maxCells-1], rest)
+	}
+	return cells
 }
 
 // Blank reports whether a record has no values.

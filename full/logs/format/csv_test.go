@@ -84,10 +84,12 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 // isNumber}.
 func TestTableWithFormatCSVAcceptsMalformedRecords(t *testing.T) {
 	for text, want := range map[string]string{
-		"a;b\n1;2;3\n":         "0[{a 1 true} {b 2;3 false}]\n",
-		"a,b\n\"open,2\n3,4\n": "0[{a \"open false} {b 2 true}]\n0[{a 3 true} {b 4 true}]\n",
-		"a,b\n\"x\" y,2\n":     "0[{a \"x\" y false} {b 2 true}]\n",
-		"x\na,b\n":             "",
+		"a;b\n1;2;3\n":                         "0[{a 1 true} {b 2;3 false}]\n",
+		"a,b\n\"open,2\n3,4\n":                 "0[{a \"open false} {b 2 true}]\n0[{a 3 true} {b 4 true}]\n",
+		"a,b\n\"x\" y,2\n":                     "0[{a \"x\" y false} {b 2 true}]\n",
+		"a,b\n27\" wheel,said \"hi\", twice\n": "0[{a 27\" wheel false} {b said \"hi\", twice false}]\n",
+		"a,b\n\"open,2\n3,\"4\"\n":             "0[{a \"open false} {b 2 true}]\n0[{a 3 true} {b 4 true}]\n",
+		"x\na,b\n":                             "",
 		"a,b\n" + strings.Repeat("x", maxQuotedBytes+9) + ",1": "0[{a " +
 			strings.Repeat("x", maxQuotedBytes+9) + " false} {b 1 true}]\n",
 	} {
@@ -116,7 +118,7 @@ func TestOtherTextIsNotDetectedAsTable(t *testing.T) {
 // TestNextWaitsForCompleteRecord checks that for each prefix of a text, Next returns either the
 // record's final length, or 0 if the record is still incomplete.
 func TestNextWaitsForCompleteRecord(t *testing.T) {
-	for _, text := range []string{"a,\"b\n\"\"c\"\r\nd,e\n", "a,\"b\"c\nd\n", "\"\",\"\"\n,\n"} {
+	for _, text := range []string{"a,\"b\n\"\"c\"\r\nd,e\n", "a,\"b\"c\nd\n", "\"\",\"\"\n,\n", "\"a\nb\""} {
 		table := &Table{separator: ','}
 		want := table.Next([]byte(text), false)
 		for n := range text {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/full/internal/charset"
 	"dongne/full/internal/testutil/testcheck"
 	"dongne/full/logs/cli"
 	"dongne/full/logs/query"
@@ -109,7 +110,7 @@ func TestDeletedSyslogIsRejected(t *testing.T) {
 	_, err = lines.Delete(t.Context(), q, math.MinInt64, math.MaxInt64)
 	testcheck.NoError(t, err)
 	var logged strings.Builder
-	receive := ship.Syslog(lines, slog.New(slog.NewTextHandler(&logged, nil)))
+	receive := ship.Syslog(lines, charset.UTF8, slog.New(slog.NewTextHandler(&logged, nil)))
 	testcheck.NoError(t, receive([]ship.Message{{Text: []byte("<14>kim paid")}, {Text: []byte("<14>lee paid")}}))
 	if got := lines.Stats().Lines; got != 1 || !strings.Contains(logged.String(), "matches deletion 1;") {
 		t.Errorf("%d lines are stored and the log is %q, want 1 line and a warning", got, &logged)

@@ -16,6 +16,7 @@ import (
 
 	"dongne/full/internal/aws"
 	"dongne/full/internal/bucket"
+	"dongne/full/internal/charset"
 	"dongne/full/internal/serve"
 	sharedstore "dongne/full/internal/sharedlog/store"
 	"dongne/full/logs/alert"
@@ -48,16 +49,19 @@ var Vars = slices.Concat(serve.Common("logs", 8086), aws.Vars, []serve.Var{
 	{Name: "SYSLOG_ADDR",
 		Help: "host:port on which to receive unauthenticated syslog over UDP and TCP, " +
 			"such as 127.0.0.1:5514; if unset, syslog is disabled"},
+	{Name: "SYSLOG_ENCODING", Default: "utf-8",
+		Help: "encoding of syslog messages that have no byte order mark, such as cp949"},
 	{Name: "WEBHOOKS_PRIVATE", Default: "false",
 		Help: "allow alert webhooks to use private addresses and plain HTTP"},
 })
 
 // A Config holds the validated configuration of the service.
 type Config struct {
-	Store      store.Options // Bucket is nil if STORAGE is dir; OpenStore then sets it
-	Alerts     alert.Options
-	IngestKeys ship.Keys
-	SyslogAddr string // empty if syslog is disabled
+	Store          store.Options // Bucket is nil if STORAGE is dir; OpenStore then sets it
+	Alerts         alert.Options
+	IngestKeys     ship.Keys
+	SyslogAddr     string // empty if syslog is disabled
+	SyslogEncoding charset.Encoding
 }
 
 // ReadConfig reads and validates the environment variables, and returns an error if any is
@@ -74,9 +78,13 @@ func ReadConfig(getenv func(string) string, stdout io.Writer) (Config, error) {
 			RetentionBytes: int64(env.Int("RETENTION_BYTES", 0, 1<<60)),
 			Logger:         logger,
 		},
-		Alerts:     alert.Options{AllowPrivate: env.Bool("WEBHOOKS_PRIVATE"), Logger: logger},
-		IngestKeys: serve.Parse(env, "INGEST_KEYS", ship.ParseKeys),
-		SyslogAddr: env.String("SYSLOG_ADDR"),
+		Alerts:         alert.Options{AllowPrivate: env.Bool("WEBHOOKS_PRIVATE"), Logger: logger},
+		IngestKeys:     serve.Parse(env, "INGEST_KEYS", ship.ParseKeys),
+		SyslogAddr:     env.String("SYSLOG_ADDR"),
+		SyslogEncoding: serve.Parse(env, "SYSLOG_ENCODING", charset.Parse),
+	}
+	if config.SyslogEncoding.IsUTF16() {
+		env.Reject("SYSLOG_ENCODING", "syslog cannot carry UTF-16, because its headers are ASCII")
 	}
 	if config.Store.Remote {
 		var err error

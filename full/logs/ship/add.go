@@ -46,12 +46,12 @@ func (b *batch) addObject(raw []byte, id string) error {
 	return b.appendEntry(raw, id)
 }
 
-// addRecord counts and adds a line of any format, with its envelope. The text may have any encoding.
+// addRecord counts and adds a line of any format, with its envelope. The text may be invalid UTF-8.
 func (b *batch) addRecord(event record.Event, id string) error {
 	if len(event.Text) > line.MaxBytes {
 		return b.add(event.Text, id) // add rejects it with an error that states the limit
 	}
-	event.Text = b.toUTF8(event.Text)
+	event.Text = b.escapeInvalid(event.Text)
 	b.countLine()
 	return b.buildRecord(event, id)
 }
@@ -98,26 +98,27 @@ func (b *batch) buildRecord(event record.Event, id string) error {
 }
 
 // scanObject validates a JSON object, and leaves its scalars in b.cells. If the object is not valid UTF-8,
-// it returns a converted copy.
+// it returns a copy with escapes.
 func (b *batch) scanObject(raw []byte) (_ []byte, err error) {
 	b.cells, err = line.Scan(raw, b.cells[:0])
 	if err == nil || len(raw) > line.MaxBytes || utf8.Valid(raw) {
 		return raw, err
 	}
+	b.recordEncodingWarning(b.lines, warningEscaped)
 	start := len(b.records)
-	b.records = append(b.records, escapeJSON(b.decodeText(raw))...)
+	b.records = append(b.records, escapeJSON(raw)...)
 	b.reserveRecords()
 	raw = b.records[start:]
 	b.cells, err = line.Scan(raw, b.cells[:0])
 	return raw, err
 }
 
-// toUTF8 converts text to UTF-8. Each byte that cannot be decoded becomes an escape such as \xb0.
-func (b *batch) toUTF8(text []byte) []byte {
+// escapeInvalid replaces each byte of text that is not valid UTF-8 with an escape such as \xb0.
+func (b *batch) escapeInvalid(text []byte) []byte {
 	if utf8.Valid(text) {
 		return text
 	}
-	text = b.decodeText(text)
+	b.recordEncodingWarning(b.lines+1, warningEscaped)
 	if object := escapeJSON(text); b.isObject(object) {
 		return object
 	}

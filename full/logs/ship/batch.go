@@ -45,8 +45,7 @@ type batch struct {
 
 	rejected        int
 	lineErrors      []lineError // the first maxReportedErrors rejected lines
-	encodingWarning *lineError  // the first line with escaped bytes, or else the first line in CP949
-	decoded         bool        // decodeBody has handled the encoding of all lines
+	encodingWarning *lineError  // the first line that could not be decoded
 
 	reader *format.Reader // parses text lines
 	now    int64          // the arrival time in Unix nanoseconds

@@ -15,48 +15,47 @@ import (
 // A line is never rejected for its encoding. These warnings go into the service's log, and into the
 // response if the protocol supports that.
 const (
-	encodingAdvice = `declare the encoding, for example with -encoding windows-1252 (over HTTP, with ` +
-		`charset=windows-1252 in Content-Type), or convert the text: iconv -f ENCODING -t UTF-8`
-	warningCP949 = `the text is not UTF-8 and was read as Korean CP949; if that is wrong, ` +
-		encodingAdvice
-	warningEscaped = `bytes that could not be decoded were stored as \xNN; ` + encodingAdvice
+	warningEscaped = `bytes that could not be decoded were stored as \xNN; declare the encoding, ` +
+		`as in "-encoding cp949" for Korean text (over HTTP, with charset=cp949 in Content-Type, ` +
+		`and for syslog, with SYSLOG_ENCODING=cp949)`
+	warningZeroBytes = `the line was stored with its zero bytes; if the text is UTF-16, declare ` +
+		`the encoding, as in "-encoding utf-16le" (over HTTP, with charset=utf-16le in Content-Type)`
 )
 
 // decodeBody returns a text body with as many lines as possible converted to UTF-8. The given
 // separator ends a line. Any remaining invalid bytes are escaped later, because the form of the
 // escape depends on whether the line is JSON.
 func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
-	b.decoded = true
-	body := b.body.Bytes()
+	text := b.body.Bytes()
 	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	declared := charset.Label(media["charset"])
-	original := bufio.NewReader(bytes.NewReader(body))
-	if text := charset.ConvertUTF16(original, declared); text != original {
+	encoding, _ := charset.Choose(text, charset.Label(media["charset"]))
+	if encoding.IsUTF16() {
 		// A UTF-16 code unit has 2 bytes, and needs at most 3 bytes in UTF-8.
-		if err := b.reserve(len(body)/2*3, maxBatchBytes); err != nil {
+		if err := b.reserve(len(text)/2*3, maxBatchBytes); err != nil {
 			return nil, err
 		}
-		body, _ = io.ReadAll(text) // reading from memory cannot fail
-		declared = charset.Encoding{}
+		converted := charset.ConvertUTF16(bufio.NewReader(bytes.NewReader(text)), encoding)
+		text, _ = io.ReadAll(converted) // reading from memory cannot fail
+	} else if encoding != charset.UTF8 {
+		text = charset.DecodeLines(text, separator, encoding)
+		if err := b.reserve(len(text), maxBatchBytes); err != nil {
+			return nil, err
+		}
 	}
-	if !declared.IsDeclared() && utf8.Valid(body) {
-		return body, nil
+	// English text in UTF-16 is also valid UTF-8, with a zero byte next to each letter.
+	firstLine, _, _ := bytes.Cut(bytes.TrimLeft(text, "\x00"), []byte("\n"))
+	if bytes.IndexByte(firstLine, 0) >= 0 {
+		b.recordEncodingWarning(1, warningZeroBytes)
 	}
-	text, firstCP949Line := charset.DecodeLines(body, separator, declared)
 	if valid := charset.ValidPrefix(text); valid < len(text) {
 		b.recordEncodingWarning(1+bytes.Count(text[:valid], []byte{separator}), warningEscaped)
-	} else if firstCP949Line > 0 {
-		b.recordEncodingWarning(firstCP949Line, warningCP949)
 	}
-	if bytes.Equal(text, body) {
-		return body, nil
-	}
-	return text, b.reserve(len(text), maxBatchBytes)
+	return text, nil
 }
 
-// decodeProtoOrJSONBody returns a protobuf body unchanged, and converts a JSON body to UTF-8. JSON
-// is often a single line, so the quote serves as the separator, and each string is converted
-// separately.
+// decodeProtoOrJSONBody returns a protobuf body unchanged, because protobuf declares that its
+// strings are UTF-8. It converts a JSON body to UTF-8. JSON is often a single line, so the quote
+// serves as the separator, and each string is converted separately.
 func (b *batch) decodeProtoOrJSONBody(r *http.Request) ([]byte, error) {
 	if isProto(r) {
 		return b.body.Bytes(), nil
@@ -64,26 +63,9 @@ func (b *batch) decodeProtoOrJSONBody(r *http.Request) ([]byte, error) {
 	return b.decodeBody(r, '"')
 }
 
-// decodeText converts a single line from syslog or protobuf to UTF-8, as far as possible, and
-// records a warning if the line was not UTF-8. These protocols do not declare an encoding.
-func (b *batch) decodeText(text []byte) []byte {
-	if b.decoded || utf8.Valid(text) {
-		return text
-	}
-	text, _ = charset.DecodeLines(text, '\n', charset.Encoding{})
-	if utf8.Valid(text) {
-		b.recordEncodingWarning(b.lines+1, warningCP949)
-	} else {
-		b.recordEncodingWarning(b.lines+1, warningEscaped)
-	}
-	return text
-}
-
-// recordEncodingWarning stores the batch's first warning about an encoding. A warning about escaped
-// bytes replaces one about CP949.
+// recordEncodingWarning stores the batch's first warning about an encoding.
 func (b *batch) recordEncodingWarning(number int, warning string) {
-	old := b.encodingWarning
-	if old == nil || old.Reason == warningCP949 && warning == warningEscaped {
+	if b.encodingWarning == nil {
 		b.encodingWarning = &lineError{number, warning}
 	}
 }

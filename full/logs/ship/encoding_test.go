@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/full/internal/charset"
 	"dongne/full/internal/testutil/testcheck"
 )
 
@@ -21,19 +22,20 @@ func singleMessage(t *testing.T, lines []string) string {
 	return stored.Msg
 }
 
-// TestCharsets checks that no protocol loses bytes. Each protocol must also warn if it guessed the
-// encoding, or escaped bytes that it could not decode.
+// TestCharsets checks that no protocol loses bytes. Each protocol must also warn if it escaped
+// bytes that it could not decode.
 func TestCharsets(t *testing.T) {
 	var logged bytes.Buffer
 	m := &memoryStore{}
 	handler := newHandler(t, m, Keys{}, "", &logged)
 	for _, test := range []struct{ text, charset, want, warning string }{
-		{"K\xf6ln", "", `K\xf6ln`, "could not be decoded"},                   // Köln in Latin-1
-		{"\xb1\xb1\xbe\xa9", "", `\xb1\xb1\xbe\xa9`, "could not be decoded"}, // 北京 in GBK
-		{"\xb0\xe1\xc1\xa6", "", "결제", "read as Korean"},                     // CP949
-		{"\xb0\xe1\xc1\xa6", "; charset=utf-8", "결제", "read as Korean"},
+		{"K\xf6ln", "", `K\xf6ln`, "could not be decoded"}, // Köln in Latin-1
+		{"\xb0\xe1\xc1\xa6", "", `\xb0\xe1\xc1\xa6`, "charset=cp949"},
+		{"\xb0\xe1\xc1\xa6", "; charset=utf-8", `\xb0\xe1\xc1\xa6`, "charset=cp949"},
+		{"\xb0\xe1\xc1\xa6", "; charset=cp949", "결제", ""},
+		{"\xc3\xa5", "; charset=cp949", "책", ""},
 		{"\xd8\xea\xe0\xf4", "; charset=cp1251", "Шкаф", ""},
-		{"Köln", "; charset=ISO-8859-1", "Köln", ""},
+		{"K\xf6ln", "; charset=ISO-8859-1", "Köln", ""},
 		{"\x8e\xa9", "; charset=Shift_JIS", `\x8e\xa9`, "could not be decoded"},
 	} {
 		check := func(protocol, report string) {
@@ -69,15 +71,14 @@ func TestCharsets(t *testing.T) {
 		export := `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"` +
 			test.text + `"}}]}]}]}`
 		post("/v1/logs", contentType, export, inResponse)
-		// Protobuf and syslog cannot declare a charset.
-		if test.charset != "" {
-			continue
+		if test.charset == "" { // a protobuf string is always UTF-8
+			scopeLogs := protoMessage(2, recordWithBody(stringValue(test.text)))
+			resourceLogs := protoMessage(2, scopeLogs)
+			post("/v1/logs", "application/x-protobuf", string(protoMessage(1, resourceLogs)), inResponse)
 		}
-		scopeLogs := protoMessage(2, recordWithBody(stringValue(test.text)))
-		resourceLogs := protoMessage(2, scopeLogs)
-		post("/v1/logs", "application/x-protobuf", string(protoMessage(1, resourceLogs)), inResponse)
 		logged.Reset()
-		storeMessages := Syslog(m, slog.New(slog.NewTextHandler(&logged, nil)))
+		declared := charset.Label(strings.TrimPrefix(test.charset, "; charset="))
+		storeMessages := Syslog(m, declared, slog.New(slog.NewTextHandler(&logged, nil)))
 		testcheck.NoError(t, storeMessages([]Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}))
 		check("syslog", logged.String())
 	}
@@ -91,4 +92,36 @@ func TestBackslashInCharacter(t *testing.T) {
 	if got, want := singleMessage(t, m.takeLines()), `\x95\x5c\x8e\xa6`; got != want {
 		t.Errorf("stored %q, want %q", got, want)
 	}
+}
+
+func TestSyslogMarkOverridesEncoding(t *testing.T) {
+	m := &memoryStore{}
+	storeMessages := Syslog(m, charset.Label("latin1"), slog.New(slog.DiscardHandler))
+	testcheck.NoError(t, storeMessages([]Message{{Text: []byte("<13>1 - host app - - - \ufeffKöln")}}))
+	if got := singleMessage(t, m.takeLines()); got != "Köln" {
+		t.Errorf("stored %q, want Köln", got)
+	}
+}
+
+func TestUTF16WithoutMark(t *testing.T) {
+	c, m := newTestService(t)
+	c.Post("/ingest", "o\x00k\x00").WantText("charset=utf-16le")
+	if got := singleMessage(t, m.takeLines()); got != "o\x00k\x00" {
+		t.Errorf("without a declaration, stored %q, want every byte", got)
+	}
+	c.With("Content-Type", "text/plain; charset=utf-16le").Post("/ingest", "o\x00k\x00")
+	if got := singleMessage(t, m.takeLines()); got != "ok" {
+		t.Errorf("with a declaration, stored %q, want ok", got)
+	}
+}
+
+// A record that is invalid in the declared encoding does not affect the header or other records.
+func TestTableInCP949(t *testing.T) {
+	c, m := newTestService(t)
+	const table = "\xc0\xcf\xbd\xc3,\xc0\xcc\xb8\xa7\n" + // 일시,이름
+		"2026-12-21T10:00:00Z,\xb0\xe1\xc1\xa6\n2026-12-21T10:00:00Z,\xff\n"
+	c.Post("/ingest", table, "Content-Type", "text/csv; charset=cp949").WantText(`"not_utf8":{"line":3,`)
+	m.wantLines(t,
+		`{"msg":"2026-12-21T10:00:00Z,결제","time":"2026-12-21T10:00:00Z","이름":"결제"}`,
+		`{"msg":"2026-12-21T10:00:00Z,\\xff","time":"2026-12-21T10:00:00Z","이름":"\\xff"}`)
 }

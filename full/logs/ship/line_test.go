@@ -110,7 +110,9 @@ func TestTextLinesAreParsedOnEveryRoute(t *testing.T) {
 			},
 		},
 	} {
-		if reply := c.Post(test.path, test.body); reply.Status >= 300 {
+		// The cases that are not in CP949 are ASCII.
+		reply := c.Post(test.path, test.body, "Content-Type", "application/json; charset=cp949")
+		if reply.Status >= 300 {
 			t.Errorf("%s: POST = %v, want success", test.name, reply)
 		}
 		m.wantLines(t, test.want...)

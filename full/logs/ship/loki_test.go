@@ -71,13 +71,13 @@ func TestLokiProto(t *testing.T) {
 	c.Post("/loki/api/v1/push", snappyLiteral(validPush), protobufHeader...).Want(204)
 	m.wantLines(t, lokiLines...)
 
-	// Invalid labels affect only their own stream. The second stream's line is in CP949.
+	// Invalid labels affect only their own stream. The second stream's line is not UTF-8.
 	invalidLabels := append(
 		stream("{app=a}", entry(1, 0, "no such labels")),
 		stream("{}", entry(1734485154, 0, "\xb0\xe1\xc1\xa6 17"))...)
 	c.Post("/loki/api/v1/push", snappyLiteral(invalidLabels), protobufHeader...).Want(400).
 		WantText("1 lines were stored, and the rest were rejected; the first error is in line 1: invalid protobuf data")
-	m.wantLines(t, `{"msg":"결제 17","time":"2024-12-18T01:25:54Z"}`)
+	m.wantLines(t, `{"msg":"\\xb0\\xe1\\xc1\\xa6 17","time":"2024-12-18T01:25:54Z"}`)
 	for _, body := range []string{"", "x", snappyLiteral([]byte("x")), snappyLiteral(stream("{app=a}"))} {
 		c.Post("/loki/api/v1/push", body, protobufHeader...).Want(400)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/full/internal/charset"
 	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/testutil/testcheck"
 	"dongne/full/logs/line"
@@ -118,7 +119,7 @@ var matrixRoutes = []route{
 			if !s.time.IsZero() {
 				text = "<14>1 " + s.time.Format(time.RFC3339Nano) + " node1 - - - - " + s.text
 			}
-			storeMessages := Syslog(m, slog.New(slog.DiscardHandler))
+			storeMessages := Syslog(m, charset.UTF8, slog.New(slog.DiscardHandler))
 			testcheck.NoError(c.T, storeMessages([]Message{{Text: []byte(text), From: "node1"}}))
 		}},
 }

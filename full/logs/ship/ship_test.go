@@ -187,28 +187,7 @@ func TestIngest(t *testing.T) {
 			`{"accepted":1,"duplicates":0,"rejected":[{"line":1,"reason":"byte 1: want a JSON object"}],"rejected_total":1}`,
 		},
 		{"UTF-16", "\xff\xfe\x10\xac1\x00\n\x00{\x00}\x00", []string{`{"msg":"감1"}`, `{}`}, ""},
-		{"UTF-16, big-endian", "\x00{\x00}\x00\r\x00\n\xac\x10", []string{`{}`, `{"msg":"감"}`}, ""},
-		{
-			"CP949",
-			"one\n\xb0\xe1\xc1\xa6 17\n{\"a\":\"\xc8\xab\"}\n",
-			[]string{`{"msg":"one"}`, `{"msg":"결제 17"}`, `{"a":"홍"}`},
-			`{"accepted":3,"duplicates":0,"rejected":[],"rejected_total":0,"not_utf8":{"line":2,"reason":` + strconv.Quote(warningCP949) + `}}`,
-		},
-		{
-			"CP949 mixed with UTF-8",
-			"결제\n\xb0\xe1\xc1\xa6\n{\"a\":\"\xb0\xe1\xc1\xa6\"}\n",
-			[]string{`{"msg":"결제"}`, `{"msg":"결제"}`, `{"a":"결제"}`},
-			"",
-		},
-		{
-			"a table in CP949 with a stray byte",
-			"\xc0\xcf\xbd\xc3,\xc0\xcc\xb8\xa7\n2026-12-21T10:00:00Z,\xb0\xe1\xc1\xa6\n2026-12-21T10:00:00Z,\xff\n",
-			[]string{
-				`{"msg":"2026-12-21T10:00:00Z,결제","time":"2026-12-21T10:00:00Z","이름":"결제"}`,
-				`{"msg":"2026-12-21T10:00:00Z,\\xff","time":"2026-12-21T10:00:00Z","이름":"\\xff"}`,
-			},
-			"",
-		},
+		{"UTF-16, big-endian", "\xfe\xff\x00{\x00}\x00\r\x00\n\xac\x10", []string{`{}`, `{"msg":"감"}`}, ""},
 		{
 			"Latin-1",
 			"one\n21\xb0C\n",

@@ -6,7 +6,9 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
+	"dongne/full/internal/charset"
 	"dongne/full/logs/format"
 	"dongne/full/logs/line"
 	"dongne/full/logs/record"
@@ -15,7 +17,7 @@ import (
 // Syslog returns a function that stores syslog messages as lines. Syslog has no responses to report
 // errors in. The function therefore logs a warning about messages that are rejected or are not
 // UTF-8.
-func Syslog(dest Store, logger *slog.Logger) StoreFunc {
+func Syslog(dest Store, declared charset.Encoding, logger *slog.Logger) StoreFunc {
 	totalReserved := new(atomic.Int64)
 	return func(messages []Message) error {
 		b := &batch{
@@ -24,7 +26,7 @@ func Syslog(dest Store, logger *slog.Logger) StoreFunc {
 		}
 		defer func() { totalReserved.Add(-int64(b.reservedBytes)) }()
 		for i, m := range messages {
-			if err := b.addRecord(b.syslogEvent(m), ""); err != nil {
+			if err := b.addRecord(b.syslogEvent(m, declared), ""); err != nil {
 				b.reject(i, err)
 			}
 		}
@@ -49,8 +51,15 @@ func Syslog(dest Store, logger *slog.Logger) StoreFunc {
 // and the level become labels, and the rest of the header becomes metadata. The host defaults to
 // the sender's address. A time without a zone is read in the server's zone, because syslog senders
 // are usually in the same zone.
-func (b *batch) syslogEvent(m Message) record.Event {
-	message := b.decodeText(bytes.TrimRight(m.Text, "\r\n\x00"))
+func (b *batch) syslogEvent(m Message, declared charset.Encoding) record.Event {
+	message := bytes.TrimRight(m.Text, "\r\n\x00")
+	// In RFC 5424, the byte order mark is after the header.
+	if !bytes.Contains(message, []byte("\ufeff")) {
+		message = charset.DecodeLines(message, '\n', declared)
+	}
+	if !utf8.Valid(message) {
+		b.recordEncodingWarning(b.lines+1, warningEscaped)
+	}
 	header, ns, text := format.Syslog(message, line.Clock{Zone: time.Local, Now: b.now})
 	// Rsyslog writes a color code's ESC as #033.
 	text = bytes.ReplaceAll(text, []byte("#033["), []byte("\x1b["))

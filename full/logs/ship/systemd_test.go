@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/full/internal/charset"
 	"dongne/full/internal/testutil/testcheck"
 	"dongne/full/logs/line"
 	"dongne/full/logs/record"
@@ -53,7 +54,7 @@ func TestSystemdService(t *testing.T) {
 			sent := wrap(test.text)
 			switch name {
 			case "syslog":
-				storeMessages := Syslog(m, slog.New(slog.DiscardHandler))
+				storeMessages := Syslog(m, charset.UTF8, slog.New(slog.DiscardHandler))
 				testcheck.NoError(t, storeMessages([]Message{{Text: []byte("<30>1 - - - - - - " + sent)}}))
 			case "journalctl":
 				c.Post("/ingest", sent).Want(200)

@@ -142,7 +142,8 @@ func (h *handlers) readBulk(r *http.Request) (*bulkRequest, error) {
 		return nil, body.err
 	}
 	if _, isProblem := errors.AsType[*serve.Error](err); err != nil && !isProblem {
-		return nil, serve.Problem(http.StatusBadRequest, "listings-invalid", "%v", err)
+		return nil, serve.Problem(http.StatusBadRequest, "listings-invalid", "%v",
+			charset.Explain(err, charset.Parameter))
 	}
 	return b, err
 }

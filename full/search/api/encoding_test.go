@@ -9,13 +9,15 @@ func TestBulkEncodings(t *testing.T) {
 	// Each case has a charset parameter for Content-Type, and the raw bytes of a title. Either want
 	// is the title that must be stored, or problem is a part of the error response.
 	for _, test := range []struct{ charset, title, want, problem string }{
-		{"", "K\xfchlschrank", "", "line 3: unknown encoding"},
-		{"", "\xb1\xb1\xbe\xa9", "", "line 3: unknown encoding"}, // 北京 in GBK
-		{"", "\xc0\xc7\xc0\xda", "의자", ""},
+		{"", "K\xfchlschrank", "", "line 3: the text at"},
+		{"", "\xc0\xc7\xc0\xda", "", "Content-Type: text/plain; charset=cp949"},
+		{"; charset=utf-8", "\xc0\xc7\xc0\xda", "", "charset=cp949"},
+		{"; charset=cp949", "\xc0\xc7\xc0\xda", "의자", ""},
+		{"; charset=cp949", "\xba\xf8", "빗", ""},
+		{"; charset=cp949", "\xc3\xa5", "책", ""},
 		{"; charset=Windows-1251", "\xd8\xea\xe0\xf4", "Шкаф", ""},
 		{"; charset=windows-1251", "\xd8\x98\x98", "", "line 3: the text at"},
 		{"; charset=ISO-8859-1", "K\xfchlschrank", "Kühlschrank", ""},
-		{"; charset=ISO-8859-1", "Kühlschrank", "Kühlschrank", ""},
 		{"; charset=Shift_JIS", "\x8e\xa9\x93\x5d\x8e\xd4", "", "iconv -f CP932 -t UTF-8"},
 	} {
 		for _, body := range []string{

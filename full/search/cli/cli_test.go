@@ -209,7 +209,7 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 			code, stderr)
 	}
 	// The title is 자전거 in the encoding CP949.
-	run(t, s, "{\"title\":\"\xc0\xda\xc0\xfc\xb0\xc5\"}\n", "load", "-")
+	run(t, s, "{\"title\":\"\xc0\xda\xc0\xfc\xb0\xc5\"}\n", "load", "-encoding", "cp949", "-")
 	if string(s.bodies[2]) != `{"title":"자전거"}`+"\n" {
 		t.Errorf("load of CP949 sent %q, want UTF-8", s.bodies[2])
 	}

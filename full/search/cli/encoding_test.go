@@ -24,10 +24,10 @@ func TestLoadEncodings(t *testing.T) {
 	}{
 		// Files are checked before anything is sent. Standard input can be read only once, so its
 		// first two batches are stored before the error is found.
-		{"load ascii late", "", 0, []string{"late: line 10001: unknown encoding", "Nothing was stored"}},
-		{"load -", asciiThenCP1252, 2, []string{"line 10001: unknown encoding", "10,000 listings stored so far"}},
-		{"load -", "{\"title\":\"\xb1\xb1\xbe\xa9\"}\n" + ascii, 0, []string{"line 1: unknown encoding"}}, // GBK
-		{"load -regions -", "{\"name\":\"K\xf6ln\"}", 0, []string{"line 1: unknown encoding"}},
+		{"load ascii late", "", 0, []string{"late: line 10001: the text at", "-encoding cp949", "Nothing was stored"}},
+		{"load -", asciiThenCP1252, 2, []string{"line 10001: the text at", "10,000 listings stored so far"}},
+		{"load -", "title,region\n\xc0\xc7\xc0\xda,x\n", 0, []string{"line 2: ", `"-encoding cp949"`}},
+		{"load -regions -", "{\"name\":\"K\xf6ln\"}", 0, []string{"line 1: the text at"}},
 		{"load -encoding gbk late", "", 0, []string{"iconv -f GBK -t UTF-8"}},
 	} {
 		s := &fakeServer{}

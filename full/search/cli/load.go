@@ -116,7 +116,7 @@ func (l *loader) checkFiles(files []string) error {
 		l.size += info.Size()
 		if info.Mode().IsRegular() { // a pipe can be read only once
 			if err := l.open(file, l.checkEncoding); err != nil {
-				return fmt.Errorf("%w\nNothing was stored", err)
+				return fmt.Errorf("%w\nNothing was stored", charset.Explain(err, charset.Flag))
 			}
 		}
 	}
@@ -147,10 +147,10 @@ func (l *loader) printSummary() int {
 func (l *loader) describeFailure(err error) error {
 	separator := "; "
 	if _, ok := errors.AsType[*charset.Error](err); ok {
-		separator = "\n" // the message ends with a command for the user to copy
+		separator = "\n" // the message can end with a command for the user to copy
 	}
 	return fmt.Errorf("%w%s%s stored so far. It is safe to load the same files again",
-		err, separator, units.Count(l.listingsStored, "listing"))
+		charset.Explain(err, charset.Flag), separator, units.Count(l.listingsStored, "listing"))
 }
 
 // checkEncoding reads a file to its end, and fails if it cannot be decoded.
@@ -224,9 +224,6 @@ func (l *loader) sendListings(ctx context.Context, name string, text *bufio.Read
 		}
 		batchEnds := ended || len(b.lineNumbers) == batchLines || len(b.text) >= batchBytes
 		if batchEnds && len(b.lineNumbers) > 0 {
-			if err := lines.CheckEncoding(); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
 			if err := l.sendBatch(ctx, &b, &causes); err != nil {
 				return err
 			}

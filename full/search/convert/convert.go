@@ -12,7 +12,6 @@ package convert
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -38,8 +37,7 @@ type Reader struct {
 	Table    bool // the text is CSV
 	HasDates bool // the CSV has a column for created_at
 
-	next    func() (Line, error)
-	decoder *charset.Reader
+	next func() (Line, error)
 }
 
 // Line is one listing or deletion.
@@ -53,10 +51,6 @@ type Line struct {
 // Next returns the next line, or io.EOF at the end. Any other error means that the rest of the
 // input cannot be read. The error for a single invalid line is in Line.Err.
 func (r *Reader) Next() (Line, error) { return r.next() }
-
-// CheckEncoding fails if the character encoding of the input so far is uncertain. Call it before
-// you store listings, unless Next has already returned io.EOF.
-func (r *Reader) CheckEncoding() error { return r.decoder.Check() }
 
 // unsupportedFormats lists the first bytes of files that are often mistaken for CSV.
 var unsupportedFormats = []struct{ magic, description string }{
@@ -86,13 +80,7 @@ func Open(text io.Reader, o *Options) (*Reader, error) {
 	if err := CheckFormat(buffered); err != nil {
 		return nil, err
 	}
-	decoder := charset.NewDecoder(buffered, o.Encoding)
-	r, err := openDecoded(bufio.NewReaderSize(decoder, bufferBytes), o)
-	if err != nil {
-		return nil, cmp.Or(decoder.Check(), err) // a wrong encoding would explain an unknown header
-	}
-	r.decoder = decoder
-	return r, nil
+	return openDecoded(bufio.NewReaderSize(charset.NewDecoder(buffered, o.Encoding), bufferBytes), o)
 }
 
 func openDecoded(text *bufio.Reader, o *Options) (*Reader, error) {
@@ -110,7 +98,7 @@ func openDecoded(text *bufio.Reader, o *Options) (*Reader, error) {
 	_, err = csvtable.New(bytes.NewReader(sample))
 	// Read the text as JSON lines if it is not a table. Do the same if a later line is a JSON
 	// object, because the text then consists of JSON lines whose first line is damaged.
-	if err != nil || jsonLinePattern.Match(sample) {
+	if errors.Is(err, csvtable.ErrNotCSV) || jsonLinePattern.Match(sample) {
 		return readObjects(newLineReader(text).next, o), nil
 	}
 	rows, err := csvtable.New(text)

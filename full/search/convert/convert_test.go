@@ -87,7 +87,6 @@ func TestOpen(t *testing.T) {
 		"CR inside a line": {"{\"id\":\r7}\n{}", "", []string{"1 {\"id\":\r7}", "2 {}"}},
 		"a long line": {"{}\n" + long + "x\n" + long + "\n{}\n", "",
 			[]string{"1 {}", "2 " + tooLong, "3 " + long[:300], "4 {}"}},
-		"CP949 lines": {"{\"title\":\"\xc0\xc7\xc0\xda\"}\n", "", []string{`1 {"title":"의자"}`}},
 		"a damaged first line": {"\"id\":\"7\",\"title\":\"a\"}\n{\"id\":\"8\",\"title\":\"b\"}\n", "",
 			[]string{`1 "id":"7","title":"a"}`, `2 {"id":"8","title":"b"}`}},
 		"prose": {"의자 팝니다\n책상 팝니다\n", "", []string{"1 의자 팝니다", "2 책상 팝니다"}},
@@ -105,8 +104,8 @@ func TestOpen(t *testing.T) {
 			`2 {"id":"7","lat":"37","lon":"127","price":"12만원","region":"역삼동","title":"의자, 한 개"}`}},
 		"a title row": {"내 물건\r\n\r\nID;Title;Region\r\n7;a, b;r\r\n", "",
 			[]string{`4 {"id":"7","region":"r","title":"a, b"}`}},
-		"CP949 table": {"id,\xc1\xa6\xb8\xf1,region\n7,\xc0\xc7\xc0\xda,r1\n", "",
-			[]string{`2 {"id":"7","region":"r1","title":"의자"}`}},
+		"a stray quote": {"id,title,region\n7,27\" wheel,r\n8,\"27\"\" wheel\",r\n", "", []string{
+			"2  ! " + csvtable.ErrStrayQuote.Error(), `3 {"id":"8","region":"r","title":"27\" wheel"}`}},
 		"extra cells": {"id,title,region,price\n7,a,r,1,200\n8,b,r,5,,\n9,c,r,6\n", "", []string{
 			`2 {"id":"7","price":"1","region":"r","title":"a"} ! ` + csvtable.ErrExtraCells.Error(),
 			`3 {"id":"8","price":"5","region":"r","title":"b"}`,
@@ -174,6 +173,7 @@ func TestUnreadableFiles(t *testing.T) {
 	for text, want := range map[string]string{
 		"[{}\n,{\"a\":[1]\n":                "line 2: the JSON that starts here is not closed",
 		"[{}]\n[{}]":                        "line 2: unexpected data after the end of the array",
+		"title,region\n\"a,r\nb,r\n":        "lines 2 to 3: a quote is not closed",
 		"PK\x03\x04 and so on":              "this is an Excel workbook",
 		"<html><table>":                     "this is HTML or XML",
 		"품목,b,id\n의자,r1,2\n":                "select it with -columns title=NAME; the columns are 품목, b, id",
@@ -187,8 +187,8 @@ func TestUnreadableFiles(t *testing.T) {
 		}
 	}
 
-	failing := io.MultiReader(strings.NewReader("{}\r\n"), iotest.ErrReader(iotest.ErrTimeout))
-	r, err := convert.Open(failing, newOptions(t))
+	first := strings.NewReader("{}\r\n" + strings.Repeat("\n", 1000))
+	r, err := convert.Open(io.MultiReader(first, iotest.ErrReader(iotest.ErrTimeout)), newOptions(t))
 	testcheck.NoError(t, err)
 	if line, err := r.Next(); string(line.JSON) != "{}" || err != nil {
 		t.Errorf("Next() before the read error = %s, %v, want {}", line.JSON, err)

@@ -59,10 +59,14 @@ func readTable(rows *csvtable.Reader, o *Options) (*Reader, error) {
 	r.HasDates = converter.layout.has("created_at")
 	r.next = func() (Line, error) {
 		cells, number, err := rows.Next()
-		if err != nil && !errors.Is(err, csvtable.ErrExtraCells) {
+		line := Line{Number: int64(number), Err: errors.Unwrap(err)}
+		switch {
+		case errors.Is(err, csvtable.ErrStrayQuote):
+			return line, nil
+		case err != nil && !errors.Is(err, csvtable.ErrExtraCells):
 			return Line{}, err
 		}
-		return converter.convert(Line{Number: int64(number), Err: errors.Unwrap(err)}, cells, nil)
+		return converter.convert(line, cells, nil)
 	}
 	return r, nil
 }

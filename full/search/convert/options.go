@@ -13,7 +13,7 @@ import (
 // Options control how a file is read. The zero value of each field is its default.
 type Options struct {
 	Zone     *time.Location   // required; the zone of dates without a UTC offset
-	Encoding charset.Encoding // detected by default
+	Encoding charset.Encoding // the declared encoding
 	Currency currency.Code    // the server's currency; a client leaves it empty
 
 	// Prefix is the text that the user types before a column mapping, such as "-columns " or

@@ -2,10 +2,14 @@ package e2e
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"dongne/full/internal/charset"
 	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 	"dongne/full/internal/testutil/testwait"
 
 	"github.com/chromedp/cdproto/input"
@@ -117,6 +121,38 @@ const headingJS = "document.querySelector('#place h2')?.textContent"
 
 // TestGeoPageSelectsAndSearchesRegions starts with an empty service and builds the sample country.
 // It then selects a region, visits a neighbor, goes back, and searches by name.
+func TestGeoPageDeclaresAnEncoding(t *testing.T) {
+	t.Parallel()
+	base := startGeo(t)
+	file := filepath.Join(t.TempDir(), "borders.csv")
+	// The name is 새빛동 in CP949.
+	table := "code,name,WKT\n1,\xbb\xf5\xba\xfb\xb5\xbf,\"POLYGON((1 1,2 1,2 2,1 2,1 1))\"\n"
+	testcheck.NoError(t, os.WriteFile(file, []byte(table), 0o600))
+	p := newTab(t, newBrowser(t), "minji", base)
+	p.waitForText("There is no map data yet.")
+	p.do(chromedp.Click(chromedp.CSS("#place .main-button")))
+	upload := func() {
+		p.waitFor("the upload form", "document.querySelector('#data [type=file]')")
+		p.do(chromedp.SetUploadFiles(chromedp.CSS("#data [type=file]"), []string{file}))
+	}
+	upload()
+	p.waitForTextIn("#data", "Choose the Encoding above")
+	p.checkBothWidths("encoding")
+
+	p.setField("#data select", "cp949")
+	upload()
+	p.waitForTextIn("#data", "1 region")
+	p.pressIn("#data", "Activate")
+	p.waitFor("the active dataset", "document.querySelector('#data .badge')")
+	servetest.NewClient(t, base).Get("lookup?lon=1.5&lat=1.5").WantText(`"새빛동"`)
+
+	for _, name := range eval[[]string](p, "encodings") {
+		if _, err := charset.Parse(name); err != nil {
+			t.Errorf("the page offers %s: %v", name, err)
+		}
+	}
+}
+
 func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startGeo(t))
