@@ -118,7 +118,7 @@ func TestReaderDecodes(t *testing.T) {
 		{"Latin-1", fridge1252 + "\x80", "ISO-8859-1", "Kühlschrank€"},
 		{"windows-1251", arbat1251, "ANSI 1251", "Арбат "},
 		{"text that looks misread is not changed", "ZÃ¼rich", "", "ZÃ¼rich"},
-		{"a zero byte after the start", ascii + "\x00", "", ascii + "\x00"},
+		{"a zero byte in a later line", "a\nb\x00", "", "a\nb\x00"},
 		{"an unsupported label on ASCII", "abc", "Shift_JIS", "abc"},
 		{"an unknown label", korean, "binary", korean},
 	} {
@@ -149,6 +149,7 @@ func TestReaderRejects(t *testing.T) {
 		{"a\x00c", "utf-16le", `line 1: the text at "c" is not valid UTF-16LE` + redeclare},
 		{"a\x00b\x00", "", zeroByte},
 		{"\x00a\x00b", "", zeroByte},
+		{toUTF16("имя\n", binary.LittleEndian), "", zeroByte},
 		{"\ufeff\xb0", "cp949", `line 1: the text at "\xb0" is not valid UTF-8` + marked},
 		{"\xff\xfe\n\x00\x00\xd8", "", `line 2: the text at "\x00\xd8" is not valid UTF-16LE` + marked},
 		{"a\n" + errorGBK, "gb2312", "line 2: the encoding GBK is not supported; " +

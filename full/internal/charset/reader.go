@@ -8,7 +8,7 @@ import (
 
 const (
 	bufferBytes = 64 << 10
-	headBytes   = 512 // how much of the start of a text is checked for zero bytes
+	headBytes   = 512 // how much of the first line is checked for zero bytes
 )
 
 // reader converts a text to UTF-8.
@@ -34,9 +34,12 @@ func NewDecoder(source io.Reader, declared Encoding) io.Reader {
 	}
 	encoding, markBytes := Choose(head, declared)
 	r.encoding, r.marked = encoding, markBytes > 0
-	// English text in UTF-16 is also valid UTF-8, with a zero byte next to each letter.
+	// English text in UTF-16 is also valid UTF-8, with a zero byte next to each letter. The same
+	// applies to a line feed, so the first line always has a zero byte in it or directly after it.
+	if end := bytes.IndexByte(head, '\n'); end >= 0 {
+		head = head[:min(end+2, len(head))]
+	}
 	if zero := bytes.IndexByte(head, 0); zero >= 0 && !r.marked && !encoding.IsUTF16() {
-		r.lines.add(head[:zero])
 		r.err = r.newError(head[zero:])
 	}
 	if r.marked && !encoding.IsSupported() {

@@ -55,7 +55,7 @@ func New(text io.Reader) (*Reader, error) {
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
-	input := bufio.NewReaderSize(newlineReader{raw, hasCRLineEndings(sample)}, sampleBytes)
+	input := bufio.NewReaderSize(newlineReader{raw, HasCRLineEndings(sample)}, sampleBytes)
 	sample, err = input.Peek(sampleBytes)
 	if err != nil && err != io.EOF {
 		return nil, err
@@ -95,9 +95,9 @@ func newRowReader(text io.Reader, separator rune) *csv.Reader {
 	return rows
 }
 
-// hasCRLineEndings reports whether lines end with a carriage return only. It ignores line feeds
+// HasCRLineEndings reports whether lines end with a carriage return only. It ignores line feeds
 // inside quoted cells.
-func hasCRLineEndings(sample []byte) bool {
+func HasCRLineEndings(sample []byte) bool {
 	quoted, foundCR := false, false
 	for _, c := range sample {
 		switch {
@@ -125,10 +125,11 @@ func (r newlineReader) Read(p []byte) (int, error) {
 		if err != nil {
 			return i, err
 		}
-		if c == '\r' && r.onlyCR {
-			c = '\n'
-		} else if c == '\r' {
-			if next, _ := r.text.Peek(2); string(next) == "\r\n" {
+		if c == '\r' {
+			next, _ := r.text.Peek(2)
+			if r.onlyCR {
+				c = '\n'
+			} else if string(next) == "\r\n" {
 				r.text.Discard(1)
 			}
 		}

@@ -30,6 +30,7 @@ type Table struct {
 	Start       int    // the offset of the first record
 	separator   byte
 	columns     []string
+	names       int   // the number of columns that have a name
 	timeColumns []int // the columns whose names suggest a time, in order of precedence
 
 	input *bufio.Reader // reused, so that a csv.Reader for each record needs no buffer of its own
@@ -66,8 +67,7 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 			if !t.parseHeader() {
 				continue
 			}
-			if t.hasTimedRecords(text[offset:], clock) &&
-				(widestTimed == nil || len(t.columns) > len(widestTimed.columns)) {
+			if t.hasTimedRecords(text[offset:], clock) && (widestTimed == nil || t.isWider(widestTimed)) {
 				widestTimed = t
 			}
 			// Prefer the earliest header row, and then the one with the most columns.
@@ -84,15 +84,20 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 	return r.table
 }
 
+// isWider reports whether t has more columns than other, or names more than twice as many. In the
+// second case, the other header is a title that spans groups of columns.
+func (t *Table) isWider(other *Table) bool {
+	return len(t.columns) > len(other.columns) || t.names > 2*other.names
+}
+
 // parseHeader stores the column names, and reports whether t.Head is a valid header. Each cell must
 // be a plausible name or empty, and at least two cells must be names. Empty cells are allowed
 // because pandas, for example, does not name its index column.
 func (t *Table) parseHeader() bool {
-	names := 0
 	for _, cell := range t.splitRecord(bytes.TrimPrefix(t.Head, byteOrderMark), 0) {
 		cell = strings.TrimSpace(cell)
 		if cell != "" {
-			names++
+			t.names++
 		}
 		if len(cell) > maxNameBytes || strings.ContainsAny(cell, invalidNameChars) ||
 			cell != "" && strings.Contains(invalidFirstChars, cell[:1]) {
@@ -103,7 +108,7 @@ func (t *Table) parseHeader() bool {
 	for _, stamp := range line.TimeCells(t.columns) {
 		t.timeColumns = append(t.timeColumns, stamp.Index)
 	}
-	return names > 1
+	return t.names > 1
 }
 
 // hasTimedRecords reports whether at least half of the first records are usable. A usable record

@@ -53,6 +53,7 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 			"2026", "7,2026"),
 		"trailing separator": strings.NewReplacer("ms\n", "ms,\n", ",12", ",12,", ",7", ",7,").
 			Replace(clean),
+		"titles of column groups":    "Details,,,,Values\n" + clean,
 		"a title in cells":           "Payments,,,,\n,,,,\n" + clean,
 		"byte order mark and spaces": "\uFEFF" + strings.ReplaceAll(clean, "time,level", "time , level"),
 		"empty rows":                 strings.ReplaceAll(clean, "\n2026", "\n,,,,\n\n2026"),

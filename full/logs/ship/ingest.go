@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 
+	"dongne/full/internal/csvtable"
 	"dongne/full/internal/serve"
 	"dongne/full/logs/format"
 	"dongne/full/logs/line"
@@ -39,7 +40,8 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 		return err
 	}
 	body = bytes.TrimLeft(body, "\uFEFF\x00") // logrotate's copytruncate can leave NUL bytes
-	if !bytes.Contains(body, []byte("\n")) {  // classic Mac OS and serial ports use CR
+	// Classic Mac OS and serial ports end lines with CR. A CSV cell can still contain LF.
+	if !bytes.Contains(body, []byte("\n")) || csvtable.HasCRLineEndings(body) {
 		body = bytes.ReplaceAll(body, []byte("\r"), []byte("\n"))
 	}
 	var ambiguousTime *lineError

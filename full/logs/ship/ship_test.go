@@ -205,6 +205,12 @@ func TestIngest(t *testing.T) {
 		{"multi-line object", "{\n  \"a\": {\n \"b\": 1 }\n}\n", []string{`{   "a": {  "b": 1 } }`}, ""},
 		{"curl -d @file", `{"a":1}{"a":2}{"a":3}`, []string{`{"a":1}`, `{"a":2}`, `{"a":3}`}, ""},
 		{"byte order mark", "\uFEFF{\"a\":1}", []string{`{"a":1}`}, ""},
+		{
+			"a table with carriage returns, and a line feed in a cell",
+			"time,a\r2026-12-21T10:00:00Z,\"x\ny\"\r",
+			[]string{`{"msg":"2026-12-21T10:00:00Z,\"x\ny\"","time":"2026-12-21T10:00:00Z","a":"x\ny"}`},
+			"",
+		},
 		{"only carriage returns", "one\rtwo\r{}\r", []string{`{"msg":"one"}`, `{"msg":"two"}`, `{}`}, ""},
 	} {
 		c.Post("/ingest", test.body, "Content-Type", "application/x-www-form-urlencoded").

@@ -89,6 +89,8 @@ func TestOpen(t *testing.T) {
 			[]string{"1 {}", "2 " + tooLong, "3 " + long[:300], "4 {}"}},
 		"a damaged first line": {"\"id\":\"7\",\"title\":\"a\"}\n{\"id\":\"8\",\"title\":\"b\"}\n", "",
 			[]string{`1 "id":"7","title":"a"}`, `2 {"id":"8","title":"b"}`}},
+		"a comment above an array": {"// a, b\n[{\n\"id\":\"7\",\"title\":\"a\"}]", "",
+			[]string{"1 // a, b", "2 [{", `3 "id":"7","title":"a"}]`}},
 		"prose": {"의자 팝니다\n책상 팝니다\n", "", []string{"1 의자 팝니다", "2 책상 팝니다"}},
 		"an array": {"\ufeff\n[\n {\"id\": \"7\",\n  \"title\": \"],[ \\\"\"}, {\"id\":\"8\"}\n]\n", "",
 			[]string{`3 {"id": "7", "title": "],[ \""}`, `4 {"id":"8"}`}},

@@ -11,9 +11,9 @@ import (
 )
 
 var (
-	// jsonLinePattern matches the start of a line that is a JSON object. It does not match JSON
-	// inside a multiline CSV cell, because CSV doubles the quotes there.
-	jsonLinePattern = regexp.MustCompile(`\n\{ *("[^",\r\n]|\}\r?\n)`)
+	// jsonLinePattern matches the start of a line that is a JSON object, or an array of them. It
+	// does not match JSON inside a multiline CSV cell, because CSV doubles the quotes there.
+	jsonLinePattern = regexp.MustCompile(`\n(\[\s*\{\s*"[^",\r\n]|\{ *("[^",\r\n]|\}\r?\n))`)
 
 	// carriageReturnPattern matches two objects with only a carriage return between them.
 	carriageReturnPattern = regexp.MustCompile(`\}[ \t]*\r[ \t\r]*\{`)
