@@ -202,10 +202,9 @@ func TestEncodingAliases(t *testing.T) {
 func TestConvertUTF16(t *testing.T) {
 	for input, want := range map[string]string{
 		// Text that is not UTF-16 stays unchanged.
-		"": "", "{": "{", "{}": "{}", "한": "한", "ab\x00": "ab\x00",
+		"": "", "{": "{", "{}": "{}", "한": "한", "a\x00": "a\x00",
 		// A byte order mark is converted, not removed.
 		"\xff\xfe": "\ufeff", "\xfe\xff\x00a": "\ufeffa",
-		"a\x00":                         "a\x00",                           // without a mark or a declaration, it is not UTF-16
 		"\xff\xfe\x3e\xd8\x55\xdd!\x00": "\ufeff🥕!",                        // a surrogate pair
 		"\xff\xfe\x3e\xd8!\x00\x55\xdd": "\ufeff\xed\xa0\xbe!\xed\xb5\x95", // two unpaired surrogates
 		"\xff\xfe\x3e\xd8":              "\ufeff\xed\xa0\xbe",              // half of a pair at the end

@@ -172,10 +172,12 @@ func (t *Table) Next(text []byte, mayGrow bool) int {
 	records := t.newReader(text[:limit])
 	_, err := records.Read()
 	end := int(records.InputOffset())
-	if err == nil && text[end-1] == '\n' {
-		return end
+	if err != nil { // a line can end with CR CR LF, which encoding/csv rejects after a quote
+		_, err = t.newReader(bytes.TrimRight(text[:end], "\r\n")).Read()
 	}
 	switch {
+	case err == nil && text[end-1] == '\n':
+		return end
 	case end == len(text) && mayGrow:
 		return 0
 	case end == len(text) && err == nil:

@@ -90,6 +90,7 @@ func TestTableWithFormatCSVAcceptsMalformedRecords(t *testing.T) {
 		"a,b\n\"x\" y,2\n":                     "0[{a \"x\" y false} {b 2 true}]\n",
 		"a,b\n27\" wheel,said \"hi\", twice\n": "0[{a 27\" wheel false} {b said \"hi\", twice false}]\n",
 		"a,b\n\"open,2\n3,\"4\"\n":             "0[{a \"open false} {b 2 true}]\n0[{a 3 true} {b 4 true}]\n",
+		"a,b\r\r\n1,\"x\ny\"\r\r\n3,4":         "0[{a 1 true} {b x\ny false}]\n0[{a 3 true} {b 4 true}]\n",
 		"x\na,b\n":                             "",
 		"a,b\n" + strings.Repeat("x", maxQuotedBytes+9) + ",1": "0[{a " +
 			strings.Repeat("x", maxQuotedBytes+9) + " false} {b 1 true}]\n",
