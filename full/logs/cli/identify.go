@@ -6,6 +6,9 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
+
+	"dongne/full/internal/charset"
 )
 
 // A file is recognized by its contents, because rotation renames, copies and compresses it.
@@ -236,7 +239,7 @@ func (t *tracker) resumeFile(f *file, p *position) {
 		p.dirty = true
 	}
 	if f.listed && !p.resumed {
-		reparse := !t.follow && p.Options != fresh.Options
+		reparse := !t.follow && !isSameParsing(p.Options, fresh.Options)
 		if reparse {
 			t.printf("%s was sent with other flags before; sending it from the start", f.path)
 		}
@@ -246,8 +249,17 @@ func (t *tracker) resumeFile(f *file, p *position) {
 		}
 		t.skipped += p.Line - 1
 	}
-	p.Options = fresh.Options
+	if p.Options != fresh.Options {
+		p.Options, p.dirty = fresh.Options, true
+	}
 	f.attach(p)
+}
+
+// isSameParsing reports whether two values of position.Options have the same effect. Declaring
+// UTF-8 has none, because it is the default.
+func isSameParsing(a, b string) bool {
+	declaresUTF8 := charsetParameter(charset.UTF8)
+	return strings.TrimSuffix(a, declaresUTF8) == strings.TrimSuffix(b, declaresUTF8)
 }
 
 // isNewRotation is for a rotated file that no argument of the command selects. It reports whether

@@ -148,7 +148,10 @@ func (in *ingest) recordResponse(b *batch, response ingestResponse) {
 	in.duplicates += response.Duplicates
 	in.untimed += response.WithoutTime
 	if response.NotUTF8 != nil {
-		in.warnOnce(b, response.NotUTF8.Reason, response.NotUTF8)
+		warning := *response.NotUTF8
+		warning.Reason += ". Without -f, a new -encoding sends a file again from its start, " +
+			`so first read "Replace a wrong import" in docs/logs.md`
+		in.warnOnce(b, warning.Reason, &warning)
 	}
 	if response.AmbiguousTime != nil {
 		in.warnOnce(b, "ambiguous time", response.AmbiguousTime)
