@@ -61,7 +61,11 @@ func (a *Archive) tick(now time.Time) {
 		a.view.Store(a.newView(a.timelines))
 		a.changeMu.Unlock()
 	}
-	if a.Schedule.isDue(a.lastScheduledRun().StartedAt, now) {
+	last := a.lastScheduledRun()
+	if last.Options.Charset != a.SourceCharset { // do not wait a day to correct the encoding
+		last = Run{}
+	}
+	if a.Schedule.isDue(last.StartedAt, now) {
 		a.startScheduledRun(now)
 	}
 }

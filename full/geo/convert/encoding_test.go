@@ -44,7 +44,7 @@ func TestShapefileEncodings(t *testing.T) {
 		{name: saebit, cpg: "UTF-8", want: `"-encoding cp949"`},
 		{name: saebit, cpg: "System", want: `"-encoding cp949"`},
 		{name: saebit, driver: 87, want: `"-encoding cp949"`},
-		{name: "새빛동", cpg: "EUC-KR", want: `"-encoding utf-8"`},
+		{name: "새빛동", cpg: "EUC-KR", want: `"-encoding NAME", such as utf-8`},
 		{name: "Caf\xe9", want: `the text at "\xe9" is not valid UTF-8`},
 		{name: "Caf\xe9", option: "utf-8", want: `the text at "\xe9" is not valid UTF-8`},
 		{name: chaoyang, cpg: "GBK", want: "ogr2ogr -oo ENCODING=GBK -lco ENCODING=UTF-8"},

@@ -107,9 +107,9 @@ func TestSourceEncoding(t *testing.T) {
 	source := t.TempDir()
 	file := "code,name,WKT\n1,\xc3\xa5\xba\xf8,\"POLYGON((1 1,2 1,2 2,1 2,1 1))\"\n" // 책빗
 	testcheck.NoError(t, os.WriteFile(filepath.Join(source, "a.csv"), []byte(file), 0o600))
-	// Each day has its own value of SOURCE_ENCODING. A new value builds the same file again.
+	// A start with a new value of SOURCE_ENCODING immediately builds the same file again.
 	dir := t.TempDir()
-	for day, test := range []struct{ encoding, wantError string }{
+	for i, test := range []struct{ encoding, wantError string }{
 		{"", `line 2: the text at "\xba\xf8,`},
 		{"utf-8", `"SOURCE_ENCODING=cp949"`},
 		{"latin1", ""},
@@ -123,12 +123,12 @@ func TestSourceEncoding(t *testing.T) {
 		testcheck.NoError(t, env.Err())
 		workers := worker.Pool{InProcess: true}
 		config.Build, config.Compare = workers.Build, workers.Compare
-		config.Now = func() time.Time { return time.Date(2026, 3, 1+day, 12, 0, 0, 0, time.UTC) }
+		config.Now = func() time.Time { return time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC) }
 		a, err := archive.Open(config)
 		testcheck.NoError(t, err)
 		testwait.Eventually(t, "the scheduled run ends", func() bool {
 			runs := a.Runs()
-			return len(runs) > day && runs[0].State != archive.Running
+			return len(runs) > i && runs[0].State != archive.Running
 		})
 		run := a.Runs()[0]
 		isDone := run.State == archive.Done && !run.Unchanged
@@ -138,7 +138,7 @@ func TestSourceEncoding(t *testing.T) {
 		}
 		testcheck.NoError(t, a.Close())
 	}
-	start(t, dir).Get("/lookup?lon=1.5&lat=1.5&at=2026-03-04").WantText(`"책빗"`)
+	start(t, dir).Get("/lookup?lon=1.5&lat=1.5").WantText(`"책빗"`)
 }
 
 func TestUploadValidation(t *testing.T) {

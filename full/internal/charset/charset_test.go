@@ -132,8 +132,9 @@ func TestReaderRejects(t *testing.T) {
 	const (
 		declare = ` is not valid UTF-8; declare its encoding, as in "-encoding cp949" for Korean text ` +
 			`(or windows-1252 for Western European text)`
-		redeclare = `; declare the right encoding, as in "-encoding utf-8"`
-		zeroByte  = `line 1: the text has a zero byte, which is not valid in UTF-8 text; ` +
+		redeclare = `; declare the right encoding with "-encoding NAME", such as utf-8, cp949, ` +
+			`windows-1252, utf-16le or utf-16be`
+		zeroByte = `line 1: the text has a zero byte, which is not valid in UTF-8 text; ` +
 			`if it is UTF-16, add "-encoding utf-16le" (or utf-16be)`
 		marked = `, which the file's byte order mark declares`
 	)
@@ -147,6 +148,7 @@ func TestReaderRejects(t *testing.T) {
 		{"의", "cp949", `line 1: the text at "\xec\x9d\x98" is not valid CP949` + redeclare},
 		{"\xe9\x81", "cp1252", `line 1: the text at "\x81" is not valid WINDOWS-1252` + redeclare},
 		{"a\x00c", "utf-16le", `line 1: the text at "c" is not valid UTF-16LE` + redeclare},
+		{"\x00a\x00\n", "utf-16", `line 1: the text at "\x00" is not valid UTF-16` + redeclare},
 		{"a\x00b\x00", "", zeroByte},
 		{"\x00a\x00b", "", zeroByte},
 		{toUTF16("имя\n", binary.LittleEndian), "", zeroByte},

@@ -79,7 +79,8 @@ func Explain(err error, option string) error {
 	case e.isZeroByte():
 		return fmt.Errorf("%w; if it is UTF-16, add \"%sutf-16le\" (or utf-16be)", err, option)
 	case e.Encoding != UTF8:
-		return fmt.Errorf("%w; declare the right encoding, as in \"%sutf-8\"", err, option)
+		return fmt.Errorf("%w; declare the right encoding with \"%sNAME\", such as utf-8, cp949, "+
+			"windows-1252, utf-16le or utf-16be", err, option)
 	}
 	return fmt.Errorf("%w; declare its encoding, as in \"%scp949\" for Korean text "+
 		"(or windows-1252 for Western European text)", err, option)

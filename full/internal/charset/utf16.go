@@ -8,13 +8,20 @@ import (
 	"unicode/utf8"
 )
 
+// SwappedLineFeed is a line feed in UTF-16 that was read in the wrong byte order. Unicode has no
+// such character.
+const SwappedLineFeed = '\u0a00'
+
 // decodeUTF16 returns the first character of text and its length in bytes. The length is 0 if the
-// character is incomplete or is an unpaired surrogate.
+// character is incomplete, an unpaired surrogate, or SwappedLineFeed.
 func decodeUTF16(text []byte, order binary.ByteOrder) (r rune, n int) {
 	if len(text) < 2 {
 		return 0, 0
 	}
 	r = rune(order.Uint16(text))
+	if r == SwappedLineFeed {
+		return 0, 0
+	}
 	if !utf16.IsSurrogate(r) {
 		return r, 2
 	}

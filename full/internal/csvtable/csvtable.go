@@ -46,7 +46,8 @@ var ErrExtraCells = errors.New("the row has more cells than the header; " +
 // number.
 var ErrStrayQuote = errors.New("the row has a stray quote; " + quoteAdvice)
 
-const quoteAdvice = `put quotes around the value, and double each quote in it, as in "27"" screen"`
+const quoteAdvice = "put quotes around the value, with no space outside them, " +
+	`and double each quote in it, as in "27"" screen"`
 
 // New reads the header of a table.
 func New(text io.Reader) (*Reader, error) {
@@ -216,11 +217,11 @@ func isFilled(cell string) bool { return strings.TrimSpace(cell) != "" }
 
 func isNumber(cell string) bool { return isFilled(cell) && strings.Trim(cell, "0123456789. ") == "" }
 
-// Next returns the next row that is not empty, with one value for each column, and its line number.
-// It returns io.EOF at the end. If the error wraps ErrStrayQuote or ErrExtraCells, you can continue
-// to read. With ErrExtraCells, Next also returns the row.
+// Next returns the next row, with one value for each column, and its line number. It skips empty
+// rows and repeated headers, and returns io.EOF at the end. If the error wraps ErrStrayQuote or
+// ErrExtraCells, you can continue to read. With ErrExtraCells, Next also returns the row.
 func (r *Reader) Next() (values []string, line int, err error) {
-	for !slices.ContainsFunc(values, isFilled) {
+	for !slices.ContainsFunc(values, isFilled) || r.isHeader(values) {
 		values, line, err = r.readRow()
 		if err != nil {
 			return nil, line, err
@@ -232,6 +233,13 @@ func (r *Reader) Next() (values []string, line int, err error) {
 		err = fmt.Errorf("line %d: %w", line, ErrExtraCells)
 	}
 	return values[:len(r.Header)], line, err
+}
+
+// isHeader reports whether a row repeats the header, as in files that were concatenated.
+func (r *Reader) isHeader(row []string) bool {
+	return slices.EqualFunc(row, r.Header, func(cell, name string) bool {
+		return strings.TrimSpace(strings.TrimPrefix(cell, "\ufeff")) == name
+	})
 }
 
 // readRow returns the next row, and the number of its first line.

@@ -22,6 +22,7 @@ func TestNew(t *testing.T) {
 		"tabs":                "이름\t가격 \t메모\n의자\t1,000\t한 개\n책상\t\t\n",
 		"Mac":                 "이름,가격,메모\r의자,\"1,000\",한 개\r책상,,\r",
 		"a title with quotes": "\"새\" 물건, 27\" 화면\n이름,가격,메모\n의자,\"1,000\",한 개\n책상,,\n",
+		"concatenated":        "이름,가격,메모\n의자,\"1,000\",한 개\n\ufeff이름,가격,메모\n책상,,\n",
 		"titles":              "중고 물건, 2026년\n,,\n\n이름,가격,메모\n의자,\"1,000\",한 개\n,,\n책상,,\n",
 	} {
 		r, err := csvtable.New(strings.NewReader(text))

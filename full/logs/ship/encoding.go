@@ -18,8 +18,8 @@ const (
 	warningEscaped = `bytes that could not be decoded were stored as \xNN; declare the encoding, ` +
 		`as in "-encoding cp949" for Korean text (over HTTP, with charset=cp949 in Content-Type, ` +
 		`and for syslog, with SYSLOG_ENCODING=cp949)`
-	warningZeroBytes = `the line was stored with its zero bytes; if the text is UTF-16, declare ` +
-		`the encoding, as in "-encoding utf-16le" (over HTTP, with charset=utf-16le in Content-Type)`
+	warningUTF16 = `the text has zero bytes or the wrong byte order; if it is UTF-16, declare ` +
+		`"-encoding utf-16le" or utf-16be (over HTTP, with charset=utf-16le in Content-Type)`
 )
 
 // decodeBody returns a text body with as many lines as possible converted to UTF-8. The given
@@ -42,15 +42,28 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 			return nil, err
 		}
 	}
+	b.warnIfMisread(text, separator, encoding)
+	return text, nil
+}
+
+// warnIfMisread records a warning if a decoded body shows that its encoding was not the right one.
+func (b *batch) warnIfMisread(text []byte, separator byte, encoding charset.Encoding) {
+	valid := charset.ValidPrefix(text)
+	invalidLine := 0
+	if valid < len(text) {
+		invalidLine = 1 + bytes.Count(text[:valid], []byte{separator})
+	}
 	// English text in UTF-16 is also valid UTF-8, with a zero byte next to each letter.
 	firstLine, _, _ := bytes.Cut(bytes.TrimLeft(text, "\x00"), []byte("\n"))
-	if bytes.IndexByte(firstLine, 0) >= 0 {
-		b.recordEncodingWarning(1, warningZeroBytes)
+	switch {
+	case invalidLine > 0 && !encoding.IsSupported():
+		reason := charset.NewError(encoding, text[valid:]).Reason()
+		b.recordEncodingWarning(invalidLine, `bytes were stored as \xNN, because `+reason)
+	case bytes.ContainsRune(firstLine, 0), bytes.ContainsRune(firstLine, charset.SwappedLineFeed):
+		b.recordEncodingWarning(1, warningUTF16)
+	case invalidLine > 0:
+		b.recordEncodingWarning(invalidLine, warningEscaped)
 	}
-	if valid := charset.ValidPrefix(text); valid < len(text) {
-		b.recordEncodingWarning(1+bytes.Count(text[:valid], []byte{separator}), warningEscaped)
-	}
-	return text, nil
 }
 
 // decodeProtoOrJSONBody returns a protobuf body unchanged, because protobuf declares that its

@@ -36,12 +36,12 @@ func TestCharsets(t *testing.T) {
 		{"\xc3\xa5", "; charset=cp949", "책", ""},
 		{"\xd8\xea\xe0\xf4", "; charset=cp1251", "Шкаф", ""},
 		{"K\xf6ln", "; charset=ISO-8859-1", "Köln", ""},
-		{"\x8e\xa9", "; charset=Shift_JIS", `\x8e\xa9`, "could not be decoded"},
+		{"\x8e\xa9", "; charset=Shift_JIS", `\x8e\xa9`, "iconv -f CP932"},
 	} {
 		check := func(protocol, report string) {
 			t.Helper()
 			got := singleMessage(t, m.takeLines())
-			warned := strings.Contains(report, "declare the encoding")
+			warned := strings.Contains(report, "were stored as")
 			wantWarning := test.warning != ""
 			if got != test.want || warned != wantWarning || !strings.Contains(report, test.warning) {
 				t.Errorf("%s: stored %q and reported %s; want %#v", protocol, got, report, test)
@@ -76,8 +76,11 @@ func TestCharsets(t *testing.T) {
 			resourceLogs := protoMessage(2, scopeLogs)
 			post("/v1/logs", "application/x-protobuf", string(protoMessage(1, resourceLogs)), inResponse)
 		}
+		declared, err := charset.Parse(strings.TrimPrefix(test.charset, "; charset="))
+		if err != nil {
+			continue // SYSLOG_ENCODING rejects it
+		}
 		logged.Reset()
-		declared := charset.Label(strings.TrimPrefix(test.charset, "; charset="))
 		storeMessages := Syslog(m, declared, slog.New(slog.NewTextHandler(&logged, nil)))
 		testcheck.NoError(t, storeMessages([]Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}))
 		check("syslog", logged.String())
@@ -113,6 +116,8 @@ func TestUTF16WithoutMark(t *testing.T) {
 	if got := singleMessage(t, m.takeLines()); got != "ok" {
 		t.Errorf("with a declaration, stored %q, want ok", got)
 	}
+	c.With("Content-Type", "text/plain; charset=utf-16le").Post("/ingest", "\x00o\x00\n").
+		WantText("the wrong byte order")
 }
 
 // A record that is invalid in the declared encoding does not affect the header or other records.
