@@ -37,9 +37,12 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 		converted := charset.ConvertUTF16(bufio.NewReader(bytes.NewReader(text)), encoding)
 		text, _ = io.ReadAll(converted) // reading from memory cannot fail
 	} else if encoding != charset.UTF8 {
-		text = charset.DecodeLines(text, separator, encoding)
-		if err := b.reserve(len(text), maxBatchBytes); err != nil {
-			return nil, err
+		// ASCII does not change, so its copy is dropped and does not count toward the limit.
+		if decoded := charset.DecodeLines(text, separator, encoding); !bytes.Equal(decoded, text) {
+			if err := b.reserve(len(decoded), maxBatchBytes); err != nil {
+				return nil, err
+			}
+			text = decoded
 		}
 	}
 	b.warnIfMisread(text, separator, encoding)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"dongne/full/internal/charset"
@@ -129,4 +130,17 @@ func TestTableInCP949(t *testing.T) {
 	m.wantLines(t,
 		`{"msg":"2026-12-21T10:00:00Z,결제","time":"2026-12-21T10:00:00Z","이름":"결제"}`,
 		`{"msg":"2026-12-21T10:00:00Z,\\xff","time":"2026-12-21T10:00:00Z","이름":"\\xff"}`)
+}
+
+// Some libraries declare ISO-8859-1 for every body. That must not lower the size limit for ASCII.
+func TestOnlyChangedTextIsReservedAgain(t *testing.T) {
+	r := httptest.NewRequest("POST", "/ingest", nil)
+	r.Header.Set("Content-Type", "text/plain; charset=ISO-8859-1")
+	for text, want := range map[string]int{"Koeln": 0, "K\xf6ln": len("Köln")} {
+		b := &batch{totalReserved: new(atomic.Int64)}
+		b.body.WriteString(text)
+		if _, err := b.decodeBody(r, '\n'); err != nil || b.reservedBytes != want {
+			t.Errorf("decodeBody(%q) = %v and reserved %d bytes, want %d", text, err, b.reservedBytes, want)
+		}
+	}
 }
