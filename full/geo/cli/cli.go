@@ -125,7 +125,7 @@ func buildInput(ctx context.Context, c *terminal.Command, in input) (*dataset.Da
 	}
 	validFrom := cmp.Or(in.validFrom, start.Format(time.DateOnly))
 	d, err := build.Files(ctx, files, totalBytes, in.Options, validFrom, showProgress)
-	return d, charset.Explain(err, charset.Flag)
+	return d, charset.Explain(err, charset.FlagOption)
 }
 
 // openFile opens an input file, or standard input for "-". The returned size is 0 if it is unknown.

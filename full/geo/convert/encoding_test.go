@@ -63,7 +63,7 @@ func TestShapefileEncodings(t *testing.T) {
 		}
 		got, err := read(convert.Shapefile(files, "a.shp", option))
 		if err != nil {
-			got = charset.Explain(err, charset.Flag).Error()
+			got = charset.Explain(err, charset.FlagOption).Error()
 		}
 		if !strings.Contains(got, test.want) {
 			t.Errorf("Shapefile for %#v returned %s, want it to contain %s", test, got, test.want)

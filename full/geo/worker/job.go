@@ -51,7 +51,7 @@ func buildDataset(ctx context.Context, r request, file io.Reader,
 		return nil, charset.Explain(err, "SOURCE_ENCODING=")
 	}
 	if err != nil {
-		return nil, charset.Explain(err, charset.Parameter)
+		return nil, charset.Explain(err, charset.HTTPOption)
 	}
 	wasBuiltElsewhere := d.Version != "" // an uploaded .geo file keeps its own IDs
 	if r.Previous == "" || wasBuiltElsewhere {

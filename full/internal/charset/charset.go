@@ -64,28 +64,26 @@ func Choose(head []byte, declared Encoding) (e Encoding, markBytes int) {
 // it.
 func Label(name string) Encoding { return Encoding{names[normalize(name)]} }
 
-// Set selects the encoding that a user named, and fails if that encoding is not supported. Set and
-// String implement flag.Value.
-func (e *Encoding) Set(name string) error {
-	named := Label(name)
+// Parse returns the encoding that a user named, or the zero value for "". It fails if the encoding
+// is not supported.
+func Parse(name string) (Encoding, error) {
+	e := Label(name)
 	switch {
-	case named.name == "":
-		return fmt.Errorf("unknown encoding %.50q; use utf-8, utf-16, cp949, windows-874, "+
-			"windows-1250 to windows-1258, iso-8859-1 to iso-8859-16, koi8-r, koi8-u, macintosh or "+
-			"a DOS code page such as cp850, or convert the file: %s", name, iconvCommand("ENCODING"))
-	case !named.IsSupported():
-		return fmt.Errorf("%.50s is not supported; convert the file: %s", name, iconvCommand(named.name))
+	case name == "" || e.IsSupported():
+		return e, nil
+	case e.IsDeclared():
+		return Encoding{}, fmt.Errorf("%.50s is not supported; convert the file: %s",
+			name, iconvCommand(e.name))
 	}
-	*e = named
-	return nil
+	return Encoding{}, fmt.Errorf("unknown encoding %.50q; use utf-8, utf-16, cp949, windows-874, "+
+		"windows-1250 to windows-1258, iso-8859-1 to iso-8859-16, koi8-r, koi8-u, macintosh or "+
+		"a DOS code page such as cp850, or convert the file: %s", name, iconvCommand("ENCODING"))
 }
 
-// Parse is like [Encoding.Set], but is for a setting. It returns the zero value for "".
-func Parse(name string) (e Encoding, err error) {
-	if name != "" {
-		err = e.Set(name)
-	}
-	return e, err
+// Set calls [Parse] and stores the result. Set and String implement flag.Value.
+func (e *Encoding) Set(name string) (err error) {
+	*e, err = Parse(name)
+	return err
 }
 
 // FlagUsage is the help text of the -encoding flag.

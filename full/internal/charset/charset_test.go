@@ -160,13 +160,13 @@ func TestReaderRejects(t *testing.T) {
 			"convert the file: iconv -f UTF-32 -t UTF-8 FILE > NEW_FILE"},
 	} {
 		_, err := readAll(t, test.text, Label(test.label))
-		if got := fmt.Sprint(Explain(err, Flag)); got != test.want {
+		if got := fmt.Sprint(Explain(err, FlagOption)); got != test.want {
 			t.Errorf("the error for %.80q as %q is\n%s, want\n%s", test.text, test.label, got, test.want)
 		}
 	}
 	for _, text := range []string{"", korean, ascii} {
 		source := io.MultiReader(strings.NewReader(text), iotest.ErrReader(iotest.ErrTimeout))
-		if _, err := io.ReadAll(NewDecoder(source, Encoding{})); Explain(err, Flag) != iotest.ErrTimeout {
+		if _, err := io.ReadAll(NewDecoder(source, Encoding{})); Explain(err, FlagOption) != iotest.ErrTimeout {
 			t.Errorf("ReadAll after %d bytes returned %v, want the source's error", len(text), err)
 		}
 	}
@@ -193,7 +193,6 @@ func TestEncodingAliases(t *testing.T) {
 		"Shift_JIS": "iconv -f CP932 -t UTF-8",
 		"big5":      "iconv -f BIG5",
 		"klingon":   "unknown encoding",
-		"":          "unknown encoding",
 	} {
 		if err := new(Encoding).Set(name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Set(%q) = %v, want an error that contains %s", name, err, want)

@@ -64,13 +64,13 @@ func (e *Error) isZeroByte() bool { return e.excerpt[0] == 0 && !e.Encoding.IsUT
 
 // These are the usual options of [Explain].
 const (
-	Flag      = "-encoding "
-	Parameter = "Content-Type: text/plain; charset="
+	FlagOption = "-encoding "
+	HTTPOption = "Content-Type: text/plain; charset="
 )
 
 // Explain adds advice to an error that a declared encoding could fix, and returns any other error
 // unchanged. option is the text that the user types before the name of an encoding, such as
-// [Flag] or [Parameter].
+// [FlagOption] or [HTTPOption].
 func Explain(err error, option string) error {
 	e, ok := errors.AsType[*Error](err)
 	switch {

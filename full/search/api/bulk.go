@@ -143,7 +143,7 @@ func (h *handlers) readBulk(r *http.Request) (*bulkRequest, error) {
 	}
 	if _, isProblem := errors.AsType[*serve.Error](err); err != nil && !isProblem {
 		return nil, serve.Problem(http.StatusBadRequest, "listings-invalid", "%v",
-			charset.Explain(err, charset.Parameter))
+			charset.Explain(err, charset.HTTPOption))
 	}
 	return b, err
 }

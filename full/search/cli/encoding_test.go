@@ -24,7 +24,8 @@ func TestLoadEncodings(t *testing.T) {
 	}{
 		// Files are checked before anything is sent. Standard input can be read only once, so its
 		// first two batches are stored before the error is found.
-		{"load ascii late", "", 0, []string{"late: line 10001: the text at", "-encoding cp949", "Nothing was stored"}},
+		{"load ascii late", "", 0,
+			[]string{"late: line 10001: the text at", "-encoding cp949", "Nothing was stored"}},
 		{"load -", asciiThenCP1252, 2, []string{"line 10001: the text at", "10,000 listings stored so far"}},
 		{"load -", "title,region\n\xc0\xc7\xc0\xda,x\n", 0, []string{"line 2: ", `"-encoding cp949"`}},
 		{"load -regions -", "{\"name\":\"K\xf6ln\"}", 0, []string{"line 1: the text at"}},

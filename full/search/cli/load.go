@@ -116,7 +116,7 @@ func (l *loader) checkFiles(files []string) error {
 		l.size += info.Size()
 		if info.Mode().IsRegular() { // a pipe can be read only once
 			if err := l.open(file, l.checkEncoding); err != nil {
-				return fmt.Errorf("%w\nNothing was stored", charset.Explain(err, charset.Flag))
+				return fmt.Errorf("%w\nNothing was stored", charset.Explain(err, charset.FlagOption))
 			}
 		}
 	}
@@ -150,7 +150,7 @@ func (l *loader) describeFailure(err error) error {
 		separator = "\n" // the message can end with a command for the user to copy
 	}
 	return fmt.Errorf("%w%s%s stored so far. It is safe to load the same files again",
-		charset.Explain(err, charset.Flag), separator, units.Count(l.listingsStored, "listing"))
+		charset.Explain(err, charset.FlagOption), separator, units.Count(l.listingsStored, "listing"))
 }
 
 // checkEncoding reads a file to its end, and fails if it cannot be decoded.
