@@ -21,7 +21,7 @@ type dbfTable struct {
 
 	languageDriver byte             // an ID in the header that declares an encoding
 	encoding       charset.Encoding // the encoding of the rows; set by setEncoding
-	isDeclared     bool             // false if the encoding is UTF-8 only by default
+	declaredBy     string           // for error messages; "" if the encoding is UTF-8 only by default
 }
 
 type column struct {
@@ -73,12 +73,15 @@ func openTable(file io.Reader) (*dbfTable, error) {
 }
 
 // setEncoding selects the encoding of the rows, and decodes the names of the columns.
-func (t *dbfTable) setEncoding(declared charset.Encoding) error {
-	if declared.IsUTF16() { // a .dbf cannot hold UTF-16
-		declared = charset.Encoding{}
+func (t *dbfTable) setEncoding(declared charset.Encoding, cpg string) error {
+	t.declaredBy = "the option"
+	if !declared.IsDeclared() {
+		declared, t.declaredBy = tableLabel(cpg, t.languageDriver), "the .cpg or language driver"
 	}
-	t.encoding, _ = charset.Choose(nil, declared)
-	t.isDeclared = declared.IsDeclared()
+	if !declared.IsDeclared() || declared.IsUTF16() { // a .dbf cannot hold UTF-16
+		declared, t.declaredBy = charset.UTF8, ""
+	}
+	t.encoding = declared
 	for i := range t.columns {
 		c := &t.columns[i]
 		var err error
@@ -136,9 +139,9 @@ func (t *dbfTable) appendRow(line []byte) ([]byte, error) {
 func (t *dbfTable) appendText(line, text []byte, fillsColumn bool) ([]byte, error) {
 	decoded, rest := t.encoding.Decode(nil, text)
 	hasMultibyte := utf8.RuneCount(decoded) < len(decoded)
-	isCut := t.encoding.IsIncomplete(rest) && (fillsColumn && t.isDeclared || hasMultibyte)
+	isCut := t.encoding.IsIncomplete(rest) && (fillsColumn && t.declaredBy != "" || hasMultibyte)
 	if len(rest) > 0 && !isCut {
-		return nil, encodingError(t.encoding, rest)
+		return nil, t.encodingError(rest)
 	}
 	value, err := json.Marshal(string(decoded))
 	return append(line, value...), err

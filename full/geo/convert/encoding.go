@@ -49,13 +49,16 @@ func tableLabel(cpg string, languageDriver byte) charset.Encoding {
 // encodingError returns the error for text in a .dbf that cannot be decoded. For an unsupported
 // encoding, the advice is to use ogr2ogr. The more common iconv would corrupt a .dbf, whose columns
 // have fixed widths in bytes.
-func encodingError(encoding charset.Encoding, rest []byte) error {
-	if encoding.IsSupported() {
-		return charset.NewError(encoding, rest)
+func (t *dbfTable) encodingError(rest []byte) error {
+	switch {
+	case !t.encoding.IsSupported():
+		return fmt.Errorf("the encoding %[1]s is not supported; convert the shapefile: "+
+			"ogr2ogr -oo ENCODING=%[1]s -lco ENCODING=UTF-8 NEW_FILE.shp FILE.shp",
+			strings.ToUpper(t.encoding.String()))
+	case t.declaredBy != "":
+		return fmt.Errorf("%w, which %s declares", charset.NewError(t.encoding, rest), t.declaredBy)
 	}
-	return fmt.Errorf("the encoding %[1]s is not supported; convert the shapefile: "+
-		"ogr2ogr -oo ENCODING=%[1]s -lco ENCODING=UTF-8 NEW_FILE.shp FILE.shp",
-		strings.ToUpper(encoding.String()))
+	return charset.NewError(t.encoding, rest)
 }
 
 // decodeNames converts the file names in an archive to UTF-8, which package fs requires. Windows

@@ -42,6 +42,7 @@ func TestShapefileEncodings(t *testing.T) {
 
 		{name: saebit, want: `row 2 of the .dbf: column "NAME": the text at "\xbb\xf5`},
 		{name: saebit, cpg: "UTF-8", want: `"-encoding cp949"`},
+		{name: saebit, cpg: "UTF-8", want: "UTF-8, which the .cpg or language driver declares"},
 		{name: saebit, cpg: "System", want: `"-encoding cp949"`},
 		{name: saebit, driver: 87, want: `"-encoding cp949"`},
 		{name: "새빛동", cpg: "EUC-KR", want: `"-encoding NAME", such as utf-8`},

@@ -2,7 +2,6 @@ package convert
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -46,7 +45,7 @@ func writeShapes(to io.Writer, shapes, rows io.Reader, declared charset.Encoding
 	if err != nil {
 		return err
 	}
-	if err := table.setEncoding(cmp.Or(declared, tableLabel(cpg, table.languageDriver))); err != nil {
+	if err := table.setEncoding(declared, cpg); err != nil {
 		return err
 	}
 	var shape bytes.Buffer

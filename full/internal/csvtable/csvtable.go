@@ -155,10 +155,15 @@ func detectLayout(sample []byte) (separator rune, titleRows int) {
 		rows, rowsByWidth := newRowReader(bytes.NewReader(sample), s), map[int]int{}
 		var shapes []rowShape
 		for len(shapes) < sampleRows {
-			// After a stray quote, the row has the cells that precede it.
+			start := rows.InputOffset()
 			row, err := rows.Read()
 			if err == io.EOF {
 				break
+			}
+			// A header with a stray quote must be found, so that New can report it. The last row may
+			// only be cut off.
+			if end := rows.InputOffset(); err != nil && end < int64(len(sample)) {
+				row = strings.Split(string(sample[start:end]), string(s))
 			}
 			rowsByWidth[len(row)]++
 			filled := 0

@@ -22,6 +22,7 @@ func TestNew(t *testing.T) {
 		"tabs":                "이름\t가격 \t메모\n의자\t1,000\t한 개\n책상\t\t\n",
 		"Mac":                 "이름,가격,메모\r의자,\"1,000\",한 개\r책상,,\r",
 		"a title with quotes": "\"새\" 물건, 27\" 화면\n이름,가격,메모\n의자,\"1,000\",한 개\n책상,,\n",
+		"all in quotes":       "\"이름\";\"가격\";\"메모\"\n\"의자\";\"1,000\";\"한 개\"\n\"책상\";\"\";\"\"\n",
 		"concatenated":        "이름,가격,메모\n의자,\"1,000\",한 개\n\ufeff이름,가격,메모\n책상,,\n",
 		"titles":              "중고 물건, 2026년\n,,\n\n이름,가격,메모\n의자,\"1,000\",한 개\n,,\n책상,,\n",
 	} {
@@ -94,6 +95,27 @@ func TestRowsWithMissingOrExtraCells(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("reading %q gives %q, want %q", text, got, want)
+		}
+	}
+}
+
+// A border in WKT can be longer than the sample from which the layout is detected.
+func TestFirstRowLongerThanSample(t *testing.T) {
+	long := strings.Repeat("127 37,", 200_000)
+	r, err := csvtable.New(strings.NewReader("code,name,WKT\n1,a,\"" + long + "\"\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if values, _, err := r.Next(); err != nil || !slices.Equal(values, []string{"1", "a", long}) {
+		t.Errorf("Next() = %.20q, %v; want the three cells", values, err)
+	}
+}
+
+func TestStrayQuoteInHeaderIsReported(t *testing.T) {
+	for _, header := range []string{`27" size,b,c`, `a,"new" b,c`, `a,b,c"`} {
+		_, err := csvtable.New(strings.NewReader("A title\n" + header + "\nx,y,z\nu,v,w\n"))
+		if !errors.Is(err, csvtable.ErrStrayQuote) || !strings.Contains(err.Error(), "line 2") {
+			t.Errorf("New with the header %s = %v, want ErrStrayQuote for line 2", header, err)
 		}
 	}
 }
