@@ -160,8 +160,8 @@ func detectLayout(sample []byte) (separator rune, titleRows int) {
 			if err == io.EOF {
 				break
 			}
-			// A header with a stray quote must be found, so that New can report it. The last row may
-			// only be cut off.
+			// A header with a stray quote must be found, so that New can report it. An error in the
+			// last row proves nothing, because the sample can end inside a quoted cell.
 			if end := rows.InputOffset(); err != nil && end < int64(len(sample)) {
 				row = strings.Split(string(sample[start:end]), string(s))
 			}
