@@ -61,6 +61,7 @@ func (l pipeListener) Accept() (net.Conn, error) {
 }
 
 // connect runs a server until ctx is canceled, and sends text to it. Its handler takes some time.
+// Wait for the channel, because Shutdown may sleep, and synctest's clock stops when the test returns.
 func connect(ctx context.Context, text string, work time.Duration) (net.Conn, chan error) {
 	server := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		time.Sleep(work)
@@ -87,11 +88,14 @@ func TestDefaultTimeouts(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			client, _ := connect(t.Context(), test.text, test.work)
+			ctx, stop := context.WithCancel(t.Context())
+			client, stopped := connect(ctx, test.text, test.work)
 			io.Copy(io.Discard, client)
 			if got := time.Since(start); got != test.want {
 				t.Errorf("%s: the connection was closed after %v, want %v", name, got, test.want)
 			}
+			stop()
+			must(t, <-stopped)
 		})
 	}
 }
