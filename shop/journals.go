@@ -52,5 +52,5 @@ func CheckJournals(g *gateway.Gateway) error {
 		return err
 	}
 	return fmt.Errorf("the journal %q is empty, and no feature opens %q, which has records; if you "+
-		"have renamed it, use the old name, or else see Remove a feature in docs/shop.md", empty, unused)
+		"have renamed it, use the old name, or else see Remove a feature in docs/add-a-feature.md", empty, unused)
 }

@@ -63,7 +63,7 @@ func TestGeneratedShopIsPorted(t *testing.T) {
 	m.run(merge, 0, "")
 	conflict := regexp.MustCompile(`(?s)<<<<<<<.*?\n(.*?)=======.*?>>>>>>>.*?\n`)
 	m.write("shop/shop.go", conflict.ReplaceAllString(m.read("shop/shop.go"), "$1"))
-	m.editWithDiff("shop/shop.go", m.find("docs/shop.md", "(?s)@@ transfers\n(.*?)```"))
+	m.editWithDiff("shop/shop.go", m.find("docs/add-a-feature.md", "(?s)@@ transfers\n(.*?)```"))
 	m.do("go run" + fixImports)
 	// The archive has only the files that differ, so this adds an edited demo.
 	m.do("cp shop/demo.go ../base && (cat shop/demo.go; echo; echo '// own') >../old/demo.go")

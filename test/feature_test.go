@@ -14,11 +14,10 @@ import (
 )
 
 func favoritesBlock(t *testing.T, language string) string {
-	blocks := pageBlocks(t, "shop.md", "Store your own data", language)
-	return strings.TrimSuffix(blocks, pageBlocks(t, "shop.md", "Remove a feature", language))
+	return pageBlocks(t, "add-a-feature.md", "Store your own data", language)
 }
 
-// addFavorites applies the example in docs/shop.md.
+// addFavorites applies the example in docs/add-a-feature.md.
 func (m ownedModule) addFavorites() {
 	m.write("shop/favorites.go", favoritesBlock(m.t, "go"))
 	m.editWithDiff("shop/shop.go", favoritesBlock(m.t, "diff"))
@@ -186,7 +185,8 @@ func TestShopFeatureSurvivesMistakes(t *testing.T) {
 	source := m.read("shop/shop.go")
 	const loop = "\tfor id := range s.sales {"
 	m.edit("shop/shop.go", sourceEdit{`"favorites"`, `"likes"`})
-	m.edit("shop/shop.go", sourceEdit{loop, pageBlocks(t, "shop.md", "Remove a feature", "go") + loop})
+	keepOpen := pageBlocks(t, "add-a-feature.md", "Remove a feature", "go")
+	m.edit("shop/shop.go", sourceEdit{loop, keepOpen + loop})
 	m.startWithBackup().End(t)
 
 	m.write("shop/shop.go", source)

@@ -20,7 +20,7 @@ func pinsBlock(t *testing.T, heading, language string) string {
 const pinsHeading = "Add a paid feature to the shop"
 
 func (m ownedModule) addPins() {
-	m.write("shop/pins.go", pinsBlock(m.t, pinsHeading, "go"))
+	m.do(m.find("docs/paid-feature.md", "`(cp docs/.*?)`"))
 	m.editWithDiff("shop/shop.go", pinsBlock(m.t, pinsHeading, "diff"))
 	m.addPaths("shop", pinsBlock(m.t, pinsHeading, "yaml"))
 }
@@ -115,6 +115,30 @@ func TestPaidFeatureRetries(t *testing.T) {
 	check()
 	m.restoreAndStart(p)
 	check()
+}
+
+func TestPaidFeatureRefund(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	m.addPins()
+	p := m.startWithBackup()
+	anna := newPinUser(t, p, "anna")
+	anna.pin("poor", "anna:1", 1).Want(409)
+	anna.deposit(10_000)
+	anna.pin("order-1", "anna:1", 3).Want(204)
+	anna.pin("order-2", "anna:2", 4).Want(204) // The shop could now afford a second refund.
+
+	script := pageBlocks(t, "administer.md", "Administer the shop", "sh")
+	script = strings.ReplaceAll(script, "localhost:8080", p.Addr()) + pinsBlock(t, "Refund a pin", "sh")
+	shell := &Process{Binary: "bash", Dir: m.dir, Env: []string{"ADMIN_PASSWORD=" + authPassword}}
+	for range 2 {
+		got := shell.MustRun(t, "-ec", script)
+		if strings.Count(got, `"ClientKey"`) != 2 || strings.Contains(got, `"Key"`) {
+			t.Errorf("the commands printed %s, want the two paid pins without pay's keys", got)
+		}
+		anna.pin("order-1", "anna:1", 3).Want(204) // A late retry must not charge again.
+		anna.wantBalance(6000)
+	}
 }
 
 // killSource kills the shop at the step that the request's key names, unless it has done so before.

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// These tests follow "Start your own" in the README, and docs/add-a-service.md.
+// These tests follow "Start your own" in the README, docs/your-copy.md and docs/add-a-service.md.
 
 var gitSettings = []string{
 	"GOFLAGS=-trimpath", "GOWORK=off", "GIT_CONFIG_GLOBAL=/dev/null",
@@ -35,9 +35,9 @@ func (m ownedModule) find(name, pattern string) string {
 	return match[1]
 }
 
-// recipe returns the README's code block that starts with a command.
+// recipe returns the code block that starts with a command.
 func (m ownedModule) recipe(command string) string {
-	return m.find("README.md", "(?s)```sh\n("+command+".*?)```")
+	return m.find("docs/your-copy.md", "(?s)```sh\n("+command+".*?)```")
 }
 
 // newUpstream returns a git repository with this module, and a stand-in for the nested one.
@@ -53,7 +53,8 @@ func newUpstream(t *testing.T) ownedModule {
 // startOwn follows the first recipe, without renaming the module.
 func startOwn(upstream ownedModule) ownedModule {
 	parent := ownedModule{upstream.t, upstream.t.TempDir()}
-	parent.do(strings.Replace(upstream.recipe("git clone"), "URL", "file://"+upstream.dir, 1))
+	steps := upstream.find("README.md", "(?s)```sh\n(git clone.*?)```")
+	parent.do(strings.Replace(steps, "URL", "file://"+upstream.dir, 1))
 	return ownedModule{parent.t, filepath.Join(parent.dir, "bazaar")}
 }
 

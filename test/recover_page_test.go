@@ -2,7 +2,7 @@
 
 package test
 
-// This file runs the commands of "Deploy", "Back up" and "Recover" in docs/deploy.md.
+// This file runs the commands of docs/deploy.md and docs/backup.md.
 
 import (
 	"fmt"
@@ -42,11 +42,11 @@ func deployShop(t *testing.T) *deployedShop {
 	return s
 }
 
-// block returns the page's only code block that contains text, with local paths for all disks.
+// block returns the pages' only code block that contains text, with local paths for all disks.
 func (s *deployedShop) block(text string) string {
 	s.t.Helper()
 	var found []string
-	page := readSource(s.t, "docs/deploy.md")
+	page := readSource(s.t, "docs/deploy.md") + readSource(s.t, "docs/backup.md")
 	blocks := regexp.MustCompile("(?s)```(?:sh|crontab)\n(?:\\* \\* \\* \\* \\* )?(.*?)```")
 	for _, match := range blocks.FindAllStringSubmatch(page, -1) {
 		if strings.Contains(match[1], text) {
@@ -54,7 +54,7 @@ func (s *deployedShop) block(text string) string {
 		}
 	}
 	if len(found) != 1 {
-		s.t.Fatalf("deploy.md has %d code blocks with %q, want 1", len(found), text)
+		s.t.Fatalf("the manual has %d code blocks with %q, want 1", len(found), text)
 	}
 	return strings.NewReplacer("/mnt/backup/", "disk/", "other-machine:", "remote/").Replace(found[0])
 }

@@ -37,6 +37,15 @@ func TestShopRecovery(t *testing.T) {
 			s.drill()
 			s.restore("data/copy.backup")
 		},
+		"lost server": func(s *deployedShop) {
+			s.sendCopy()
+			s.run("rm -r data disk && mkdir disk")
+			s.run(strings.Replace(s.block("shop-DATE"), "DATE", "today", 1))
+			s.run("mv remote/shop-today remote/before-$(date +%s)")
+			s.gateway.Start(s.t)
+			s.sendCopy()
+			s.run("cmp disk/shop remote/shop-today")
+		},
 		"damaged backup": func(s *deployedShop) {
 			s.zeroSector(liveBackup, 2048)
 			s.wantNoStart("the journals are complete, so rename it")
@@ -148,8 +157,8 @@ func TestShopGapInTheMiddleIsNotPutBack(t *testing.T) {
 	s.sendCopy()
 	dir, _ := s.drill()
 	repaired := s.read(dir+"/auth/journal") + string(damaged[gapEnd:])
-	const rule = "**After you put back lines, the file must be exactly\nas long as the damaged one.**"
-	if len(repaired) == len(damaged) || !strings.Contains(readSource(t, "docs/deploy.md"), rule) {
+	const rule = "**After you put back lines, the file must be exactly as long as the damaged one.**"
+	if len(repaired) == len(damaged) || !strings.Contains(readSource(t, "docs/backup.md"), rule) {
 		t.Fatal("the page would keep a journal that lacks a user")
 	}
 	s.restore(liveBackup)

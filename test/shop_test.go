@@ -19,10 +19,15 @@ import (
 )
 
 // pageBlocks returns the code blocks in one language under a heading of a page in docs.
-func pageBlocks(t *testing.T, page, heading, language string) (code string) {
+func pageBlocks(t *testing.T, page, heading, language string) string {
 	_, section, _ := strings.Cut(readSource(t, "docs/"+page), "# "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	for _, match := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(section, -1) {
+	return codeBlocks(section, language)
+}
+
+func codeBlocks(markdown, language string) (code string) {
+	block := regexp.MustCompile("(?s)```" + language + "\n(.*?)```")
+	for _, match := range block.FindAllStringSubmatch(markdown, -1) {
 		code += match[1]
 	}
 	return code
@@ -173,7 +178,7 @@ func TestDocumentedShopAdministration(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(p.Dir, "named.geojson"), []byte(borders), 0o600))
 
 	shell := &Process{Binary: "bash", Dir: p.Dir, Env: []string{"ADMIN_PASSWORD=" + authPassword}}
-	script := pageBlocks(t, "deploy.md", "Administer", "sh")
+	script := codeBlocks(readSource(t, "docs/administer.md"), "sh")
 	script = strings.ReplaceAll(script, "localhost:8080", p.Addr())
 	script = strings.NewReplacer("data/live", dataDir, "receipt-1", "receipt-2").Replace(script)
 	got := shell.MustRun(t, "-ec", script)
@@ -200,7 +205,7 @@ func TestShopThrottlesEachClientOfCaddy(t *testing.T) {
 	p := startShop(t, "TRUSTED_PROXIES=127.0.0.1")
 	site := "http://127.0.0.1" + reserveProxyPort(t)
 	edits := strings.NewReplacer("shop.example.com", site, "127.0.0.1:8080", p.Addr())
-	config := "{\nadmin off\n}\n" + edits.Replace(pageBlocks(t, "deploy.md", "Deploy", "caddyfile"))
+	config := "{\nadmin off\n}\n" + edits.Replace(pageBlocks(t, "deploy.md", "Install", "caddyfile"))
 	must(t, os.WriteFile(filepath.Join(p.Dir, "Caddyfile"), []byte(config), 0o600))
 	env := []string{"XDG_DATA_HOME=" + p.Dir, "XDG_CONFIG_HOME=" + p.Dir}
 	caddy := &Process{Binary: "caddy", Args: []string{"run"}, Dir: p.Dir, Env: env}
@@ -231,10 +236,9 @@ func (m ownedModule) editWithDiff(name, diff string) {
 	}
 }
 
-// addFee makes the edit that docs/shop.md shows.
+// addFee makes the edit that docs/add-a-feature.md shows.
 func (m ownedModule) addFee() {
-	diffs := pageBlocks(m.t, "shop.md", "Change the shop", "diff")
-	m.editWithDiff("shop/shop.go", strings.TrimSuffix(diffs, favoritesBlock(m.t, "diff")))
+	m.editWithDiff("shop/shop.go", pageBlocks(m.t, "add-a-feature.md", "Change a rule", "diff"))
 	m.edit("shop/shop_test.go", sourceEdit{"sellerGets = 1000", "sellerGets = 950"})
 }
 

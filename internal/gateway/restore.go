@@ -100,7 +100,7 @@ func openBackup(path, dataDir string) (*backup, error) {
 	if err == nil {
 		return b, nil
 	}
-	const end = "%w.\nThe backup's last intact moment: %s. See Recover in docs/deploy.md"
+	const end = "%w.\nThe backup's last intact moment: %s. See Recover in docs/backup.md"
 	return nil, fmt.Errorf(end, err, cmp.Or(b.moment, "none"))
 }
 

@@ -332,7 +332,7 @@ func TestSmallGatewayInvitation(t *testing.T) {
 	testcheck.NoError(t, err)
 	blocks := regexp.MustCompile("(?s)```caddyfile\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
 	if len(blocks) < 2 {
-		t.Fatalf("DEPLOY.md has %d Caddyfiles, want 2", len(blocks))
+		t.Fatalf("deploy.md has %d Caddyfiles, want 2", len(blocks))
 	}
 	rejection := regexp.MustCompile(`"(.+)" 403`).FindStringSubmatch(blocks[1][1])
 	if rejection == nil {

@@ -68,7 +68,7 @@ func TestSmallGatewayBehindVite(t *testing.T) {
 	testcheck.NoError(t, err)
 	setting := regexp.MustCompile("In Vite, set\\s+`([^`]+)`").FindSubmatch(readme)
 	if setting == nil {
-		t.Fatal("the README has no setting for Vite")
+		t.Fatal("shop.md has no setting for Vite")
 	}
 	config := mustReplace(t, string(setting[1]), "127.0.0.1:8080", shop.Addr)
 	writeConfig(t, dir, "vite.config.mjs", "export default { "+config+" };")

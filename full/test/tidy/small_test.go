@@ -73,11 +73,3 @@ func TestRootHasNoLinkToThisModule(t *testing.T) {
 	independent.check(t, smallFiles())
 	independent.wantProblems(t, file{"../README.md", "[a](full/chat) [b](pay) `full/docs/gone.md`"}, "chat", "gone")
 }
-
-func TestREADMEShowsRealCode(t *testing.T) {
-	_, code, _ := strings.Cut(readText(t, "../README.md"), "```go\n")
-	code, _, _ = strings.Cut(code, "```")
-	if code == "" || !strings.Contains(readText(t, "../chat/main.go"), code) {
-		t.Errorf("the small chat does not contain the README's code:\n%s", code)
-	}
-}
