@@ -10,7 +10,7 @@ import (
 )
 
 // Number is the newest release. Builds show it unless a git tag has a higher number.
-const Number = "0.16.0"
+const Number = "0.17.0"
 
 // pseudoSuffix matches the time and commit in the version that Go stamps into a build of an
 // untagged commit. See go.dev/ref/mod#pseudo-versions.
