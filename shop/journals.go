@@ -33,6 +33,9 @@ func openFeatureJournal[T any](
 // has records. A renamed journal looks like that, and its feature would start without its data.
 func CheckJournals(g *gateway.Gateway) error {
 	entries, err := os.ReadDir(g.DataDir)
+	if err != nil {
+		return err
+	}
 	var empty, unused string
 	for _, entry := range entries {
 		name := entry.Name()
@@ -49,8 +52,9 @@ func CheckJournals(g *gateway.Gateway) error {
 		}
 	}
 	if empty == "" || unused == "" {
-		return err
+		return nil
 	}
 	return fmt.Errorf("the journal %q is empty, and no feature opens %q, which has records; if you "+
-		"have renamed it, use the old name, or else see Remove a feature in docs/add-a-feature.md", empty, unused)
+		"have renamed it, use the old name, or else see Remove a feature in docs/add-a-feature.md",
+		empty, unused)
 }

@@ -164,9 +164,12 @@ func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string
 func (s *shop) readListing(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	// JSON can take six bytes to write one, and the other fields need some space too.
 	body, err := readBodyUpTo(w, r, 8*maxBodyBytes)
-	var listing struct{ Body, Region string }
-	if err != nil || r.Method != "PUT" || json.Unmarshal(body, &listing) != nil {
+	if err != nil || r.Method != "PUT" {
 		return body, err
+	}
+	var listing struct{ Body, Region string }
+	if err := json.Unmarshal(body, &listing); err != nil {
+		return body, nil // Search rejects it, and names the cause.
 	}
 	if len(listing.Body) > maxBodyBytes {
 		const format = "the field body has %d bytes, but the limit is %d"

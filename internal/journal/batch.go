@@ -57,8 +57,8 @@ func (d *Dir) commit(b *batch, offset int64) {
 	}
 	d.mu.Unlock()
 
-	if d.checkFile(b.file, offset) != nil {
-		return
+	if err := d.checkFile(b.file, offset); err != nil {
+		return // The directory has failed.
 	}
 	if err := writeAndSync(b.file, b.lines); err != nil {
 		d.fail(fmt.Errorf("%w; check the disk, and start again", err))

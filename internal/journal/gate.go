@@ -6,7 +6,7 @@ import (
 	"net/http"
 )
 
-// These are as in package serve.
+// These repeat package serve, because neither package imports the other.
 const (
 	requestIDHeader = "X-Request-Id"
 	failedResponse  = `{"status":503,"code":"outcome-unknown",` +

@@ -80,9 +80,9 @@ func CreateFile(path string, data []byte) error {
 	}
 	err := AppendFile(path, data)
 	for _, name := range []string{dir, filepath.Dir(dir)} {
-		if dir, err := os.Open(name); err == nil {
-			dir.Sync() // Windows does not support this.
-			dir.Close()
+		if opened, err := os.Open(name); err == nil {
+			opened.Sync() // Windows does not support this.
+			opened.Close()
 		}
 	}
 	return err

@@ -7,7 +7,7 @@ import (
 )
 
 // DebugRoute serves Go's profiles under /debug/pprof/, and its variables at /debug/vars. They show
-// the program's insides and cost CPU time, so guard must admit only operators.
+// the program's internals and cost CPU time, so guard must admit only operators.
 func DebugRoute(guard func(HandlerFunc) HandlerFunc) Route {
 	mux := http.NewServeMux()
 	mux.Handle("/debug/pprof", redirectTo("pprof/"))

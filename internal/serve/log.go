@@ -113,7 +113,7 @@ func (l *logLine) write(log *slog.Logger, r *http.Request, start time.Time) {
 		"status", status, "seconds", time.Since(start).Seconds(), "error", cause)
 }
 
-// A Recorder notices when a response starts, which any of its first four methods can cause. It
+// A Recorder notices when a response starts, with a status, a write, a flush or a hijack. It
 // calls WriteHeader itself if the handler does not, so a writer under it need only watch that.
 type Recorder struct {
 	http.ResponseWriter

@@ -28,7 +28,7 @@ func IsLoopback(address string) bool {
 }
 
 // IsDirect reports whether a request shows no sign of a proxy, a tunnel or DNS rebinding. Debian 12's
-// nginx rewrites Host and adds no header by default, but it gives itself away with HTTP/1.0.
+// nginx rewrites Host and adds no header by default, so its only sign is HTTP/1.0.
 func IsDirect(r *http.Request) bool {
 	for name := range r.Header {
 		if forwardingHeader.MatchString(name) {
