@@ -2,7 +2,10 @@
 
 // This file turns the program into a node for Maelstrom's broadcast workload. A broadcast becomes
 // a chat message, a read returns the messages that one user has received from GET /stream, and
-// gossip uses the harness's network. README.md has the commands.
+// gossip uses the harness's network. Run it with "go run ./maelstrom check chat".
+//
+// It replaces the HTTP transport between peers, so a verdict says nothing about api.pullFrom or
+// POST /gossip. Only the tests cover those, membership, idempotency keys and the history's order.
 
 package main
 
