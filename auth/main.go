@@ -55,8 +55,8 @@ const (
 	defaultDir       = "data/auth"
 	maxBodyBytes     = 8 << 10
 	maxUsers         = 100_000
-	maxSessions      = 20 // per user; one more revokes the least recently refreshed
-	maxVerified      = 50_000
+	maxSessions      = 20     // per user; one more revokes the least recently refreshed
+	maxVerified      = 50_000 // access tokens in the cache of verifyAccess
 	accessLife       = 5 * time.Minute
 	resetLife        = time.Hour
 	idleLife         = 30 * 24 * time.Hour // of a session that is not refreshed
@@ -125,8 +125,8 @@ type service struct {
 	key     ed25519.PrivateKey
 	hashing chan struct{} // a semaphore; see limitHashing
 
-	verified      sync.Map // claims, by the SHA-256 of their access token
-	verifications atomic.Int64
+	verified      sync.Map     // claims, by the SHA-256 of their access token
+	verifications atomic.Int64 // counts the additions to verified
 
 	mu        sync.Mutex // guards the fields below
 	journal   *journal.Journal[record]
@@ -136,7 +136,9 @@ type service struct {
 	windowEnd time.Time
 	revoked   int // the number of sessions that have ended early; see withSession
 
-	firstLogin, storedAdmin string // only for setUpAdmin
+	// Only setUpAdmin reads these.
+	firstLogin  string // of the first user in the journal
+	storedAdmin string // from the last record with Admin
 }
 
 // apply is called by the journal for each record. It replaces users and sessions instead of
@@ -164,9 +166,9 @@ func (s *service) apply(change record) {
 	}
 }
 
-// skipExpired returns a function that tells a start which records to skip: all sessions before the
-// first one that has not expired. Most records are such refreshes. An expired one after that may
-// have replaced a valid one, if the clock was set back.
+// skipExpired returns a function that reports whether a start can skip a record. Most records are
+// old refreshes, so it skips sessions until it finds one that has not expired. It skips none after
+// that, because an expired session may have replaced a valid one if the clock was set back.
 func skipExpired(now time.Time) func(data []byte) bool {
 	isDone := false
 	return func(data []byte) bool {
@@ -240,13 +242,13 @@ func (s *service) sign(prefix string, token claims) string {
 // verify returns a token's claims, and reports whether sign created it with this prefix.
 func (s *service) verify(prefix, text string) (token claims, valid bool) {
 	text, hasPrefix := strings.CutPrefix(text, prefix)
-	body, tail, _ := strings.Cut(text, ".")
-	signature, err := base64URL.DecodeString(tail)
+	payload, encodedSignature, _ := strings.Cut(text, ".")
+	signature, err := base64URL.DecodeString(encodedSignature)
 	public := s.key.Public().(ed25519.PublicKey)
-	if !hasPrefix || err != nil || !ed25519.Verify(public, []byte(prefix+body), signature) {
+	if !hasPrefix || err != nil || !ed25519.Verify(public, []byte(prefix+payload), signature) {
 		return claims{}, false
 	}
-	err = json.NewDecoder(base64.NewDecoder(base64URL, strings.NewReader(body))).Decode(&token)
+	err = json.NewDecoder(base64.NewDecoder(base64URL, strings.NewReader(payload))).Decode(&token)
 	return token, err == nil
 }
 
@@ -258,13 +260,15 @@ func (s *service) verifyAccess(text string) (claims, bool) {
 		return token.(claims), true
 	}
 	token, valid := s.verify(accessPrefix, text)
-	if valid {
-		if s.verifications.Add(1)%maxVerified == 0 {
-			s.verified.Clear()
-		}
-		s.verified.Store(digest, token)
+	if !valid {
+		return token, false
 	}
-	return token, valid
+	count := s.verifications.Add(1)
+	if count%maxVerified == 0 {
+		s.verified.Clear()
+	}
+	s.verified.Store(digest, token)
+	return token, true
 }
 
 // newUser validates a login and a password, and hashes the password.
@@ -326,7 +330,8 @@ func (s *service) userOrDecoy(login string) *user {
 	return cmp.Or(s.users[login], &user{Salt: rand.Text(), Rounds: s.rounds})
 }
 
-// checkPassword returns the user if the password is correct. A wrong one counts against counter.
+// checkPassword returns the user if the password is correct. A wrong one counts against counter,
+// which is a login or a session ID.
 func (s *service) checkPassword(counter, login, password string) (*user, error) {
 	if !loginPattern.MatchString(login) {
 		return nil, errCredentials
@@ -423,7 +428,8 @@ func (s *service) redeemCode(login, code, password string) error {
 	return s.replaceUser(changed.withBan(account.isBanned()), "")
 }
 
-// limitHashing calls work when it is its turn, so that a flood of logins cannot use every CPU.
+// limitHashing calls work once fewer than maxHashing calls are running, so that a flood of logins
+// cannot use every CPU. It fails if that takes longer than maxHashWait.
 func (s *service) limitHashing(work func() error) error {
 	select {
 	case s.hashing <- struct{}{}:
@@ -434,10 +440,12 @@ func (s *service) limitHashing(work func() error) error {
 	}
 }
 
+func normalizeLogin(login string) string { return strings.ToLower(strings.TrimSpace(login)) }
+
 func readCredentials(r *http.Request) (login, password string, err error) {
 	var body struct{ Login, Password string }
 	err = serve.ReadJSON(r, &body)
-	return strings.ToLower(strings.TrimSpace(body.Login)), body.Password, err
+	return normalizeLogin(body.Login), body.Password, err
 }
 
 // signUp treats the administrator's login as taken, because other services trust it. The same goes
@@ -515,7 +523,7 @@ func readGrant(r *http.Request) (grants, tokens []string, err error) {
 	err = serve.ReadJSON(r, &body)
 	grant, _ := body["grant_type"].(string)
 	token, _ := body["refresh_token"].(string)
-	return strings.Fields(grant), strings.Fields(token), err
+	return strings.Fields(grant), strings.Fields(token), err // A missing field has no values.
 }
 
 func (s *service) writeTokens(w http.ResponseWriter, current *session) error {
@@ -551,15 +559,17 @@ func (s *service) withSession(handle sessionHandler) serve.HandlerFunc {
 			w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
 			return errToken
 		}
-		if serve.IsFromGateway(r) { // It remembers this verdict until then, or until the count changes.
-			w.Header().Set("X-Auth-Valid", fmt.Sprint(min(token.Expires, current.Expires.Unix()), revoked))
+		if serve.IsFromGateway(r) {
+			// The gateway caches this result until validUntil, or until it sees another value of revoked.
+			validUntil := min(token.Expires, current.Expires.Unix())
+			w.Header().Set("X-Auth-Valid", fmt.Sprintf("%d %d", validUntil, revoked))
 		}
 		return handle(w, r, current)
 	}
 }
 
-// withOperator admits the administrator. Anyone can reach auth through a proxy, which may not show
-// itself. So a local developer is admitted only while there is no administrator.
+// withOperator admits the administrator. A request through a proxy can look like a local one, so
+// it admits a local developer without a token only while there is no administrator.
 func (s *service) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
 	withToken := s.withSession(func(w http.ResponseWriter, r *http.Request, current *session) error {
 		if current.User != s.admin {
@@ -571,7 +581,7 @@ func (s *service) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
 		s.mu.Lock()
 		hasAdmin := s.users[s.admin] != nil
 		s.mu.Unlock()
-		if serve.IsFromGateway(r) || !hasAdmin && serve.IsLocal(r) {
+		if serve.IsFromGateway(r) || (!hasAdmin && serve.IsLocal(r)) {
 			return serve.Access{Admin: s.admin}.WithOperator(handle)(w, r)
 		}
 		return withToken(w, r)
@@ -608,7 +618,7 @@ func (s *service) resetPassword(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.ReadJSON(r, &body); err != nil {
 		return err
 	}
-	login := strings.ToLower(strings.TrimSpace(body.Login))
+	login := normalizeLogin(body.Login)
 	err := s.limitHashing(func() error { return s.redeemCode(login, body.Code, body.New) })
 	if errors.Is(err, errResetCode) {
 		if err := s.countGuess(login); err != nil {
@@ -715,20 +725,24 @@ func (s *service) routes() []serve.Route {
 }
 
 // openService loads the journal, and creates the signing key on the first start.
-func openService(dir *journal.Dir, admin string) (s *service, err error) {
-	s = &service{
+func openService(dir *journal.Dir, admin string) (*service, error) {
+	s := &service{
 		admin:    admin,
 		rounds:   hashRounds,
 		hashing:  make(chan struct{}, maxHashing),
 		users:    map[string]*user{},
 		sessions: map[string][]*session{},
 	}
+	var err error
 	s.journal, err = journal.OpenSkipping(dir, "journal", s.apply, skipExpired(time.Now()))
-	if err == nil && s.key == nil {
-		_, key, _ := ed25519.GenerateKey(nil) // The default source of randomness cannot fail.
-		err = s.journal.Append(record{Key: key})
+	if err != nil {
+		return nil, err
 	}
-	return s, err
+	if s.key != nil {
+		return s, nil
+	}
+	_, key, _ := ed25519.GenerateKey(nil) // The default source of randomness cannot fail.
+	return s, s.journal.Append(record{Key: key})
 }
 
 // setUpAdmin creates the administrator if there is a password. It promotes an existing user only if
@@ -737,7 +751,8 @@ func (s *service) setUpAdmin(password string) error {
 	if strings.ContainsAny(password, "\r\n") {
 		return errors.New("the password has a line break, perhaps from the end of a file; remove it")
 	}
-	// The first start stores a login. Older releases did not, but usually created that user first.
+	// The login in proven needs no password to be the administrator. The journal records it. Older
+	// releases did not, but they usually created the administrator as the first user.
 	proven := cmp.Or(s.storedAdmin, "admin")
 	if s.storedAdmin == "" && s.admin == s.firstLogin {
 		proven = s.admin
