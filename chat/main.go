@@ -101,7 +101,7 @@ func (e *event) change() change {
 type change interface {
 	setID(id string)
 	author() string
-	// content returns what a retry of the author's request repeats.
+	// content returns the fields of the author's request. A retry with the same key must match them.
 	content() string
 	// addTo updates the node's state, and returns the users whose streams get the change. Concurrent
 	// changes arrive in any order, and all nodes must end with the same state.
@@ -176,7 +176,8 @@ type link struct {
 func newLink() *link { return &link{filled: make(chan struct{})} }
 
 func (f *feed) add(e *event) {
-	f.last.event, f.last.next = e, newLink()
+	f.last.event = e
+	f.last.next = newLink()
 	close(f.last.filled)
 	f.last = f.last.next
 }
@@ -191,8 +192,8 @@ type node struct {
 	commit    func([]event) error // gives events to the journal, which calls apply
 	events    []*event            // in the journal's order, which differs between nodes
 	positions map[string][]int    // by origin: the indexes of its events in events
-	have      vector
-	clock     int64 // the highest Clock in events
+	have      vector              // counts events by origin
+	clock     int64               // the highest Clock in events
 	rooms     map[string]room
 	roomsOf   map[string][]*room    // by member
 	messages  map[string][]*message // by room, sorted by ID
@@ -222,8 +223,11 @@ func newNode(name string) *node {
 // open loads the journal, and makes the node write to it.
 func (n *node) open(dir *journal.Dir) error {
 	j, err := journal.Open(dir, "journal", n.apply)
+	if err != nil {
+		return err
+	}
 	n.commit = j.Add
-	return err
+	return nil
 }
 
 var errKeyReused = serve.Errorf(422, "idempotency-key-reused", "another request has this key")
@@ -357,17 +361,17 @@ func (n *node) follow(ctx context.Context, p *peer, log *slog.Logger) {
 			n.mu.Unlock()
 		}
 		if ctx.Err() != nil {
-			return // A shutdown is no outage.
+			return // A shutdown is not an outage.
 		}
-		n.report(p, err, log)
+		n.recordPull(p, err, log)
 		if err != nil {
 			time.Sleep(time.Second)
 		}
 	}
 }
 
-// report notes the result of a pull. It logs only a change, or an outage would fill the log.
-func (n *node) report(p *peer, err error, log *slog.Logger) {
+// recordPull stores a pull's result for /health. It logs only changes, or an outage would fill the log.
+func (n *node) recordPull(p *peer, err error, log *slog.Logger) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	before := p.Error
@@ -376,11 +380,12 @@ func (n *node) report(p *peer, err error, log *slog.Logger) {
 	} else {
 		p.Error = rootCause(err).Error() // Anyone can read /health, so this omits the peer's URL.
 	}
-	switch {
-	case p.Error == before:
-	case err != nil:
+	if p.Error == before {
+		return
+	}
+	if err != nil {
 		log.Warn("cannot copy events from a peer", "peer", p.Name, "error", err)
-	default:
+	} else {
 		log.Info("copying events from a peer again", "peer", p.Name)
 	}
 }
@@ -454,7 +459,7 @@ var keyPattern = regexp.MustCompile(`^[!-~]{0,255}$`)
 
 // create publishes an event with the request's key, and responds with its change.
 func (a api) create(w http.ResponseWriter, r *http.Request, e event) error {
-	e.Key = strings.Join(r.Header.Values("Idempotency-Key"), " ")
+	e.Key = strings.Join(r.Header.Values("Idempotency-Key"), " ") // With two keys, the space is invalid.
 	if !keyPattern.MatchString(e.Key) {
 		return serve.Errorf(400, "idempotency-key-invalid", "send one key that matches %s", keyPattern)
 	}
@@ -468,8 +473,6 @@ func (a api) create(w http.ResponseWriter, r *http.Request, e event) error {
 	return serve.WriteJSON(w, 201, stored.change())
 }
 
-// hasCapitals reports whether a name cannot be one of auth's logins, so that no user would see a room
-// as this member. A creator with such a name shows that your proxy has other names.
 func hasCapitals(name string) bool { return name != strings.ToLower(name) }
 
 func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) error {
@@ -494,6 +497,8 @@ func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) err
 	case slices.ContainsFunc(members, isInvalid):
 		return serve.Errorf(400, "request-invalid", "each member must match %s", serve.UserPattern)
 	case !hasCapitals(user) && slices.ContainsFunc(members, hasCapitals):
+		// Auth's logins are lowercase, so this member would never see the room. If the creator's name
+		// has capitals too, the names do not come from auth.
 		member := members[slices.IndexFunc(members, hasCapitals)]
 		return serve.Errorf(400, "request-invalid", "write the login %q in lowercase", member)
 	}
@@ -527,7 +532,7 @@ type listedRoom struct {
 	latestID string   // of Last, or else of the room
 }
 
-// withLast returns a room as clients get it. The caller holds mu.
+// withLast returns a room with its last message. The caller holds mu.
 func (n *node) withLast(r room) listedRoom {
 	messages := n.messages[r.ID]
 	if len(messages) == 0 {
