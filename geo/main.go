@@ -97,7 +97,8 @@ func (r ring) contains(p point) bool {
 	return inside
 }
 
-// area returns square units, by the shoelace formula. It only ranks regions, so it may round.
+// area returns the ring's area in square units, by the shoelace formula. It only ranks regions, so
+// rounding errors do no harm.
 func (r ring) area() float64 {
 	sum := 0.0
 	for i := 1; i < len(r); i++ {
@@ -185,7 +186,9 @@ func parseDegrees(text string, limit float64) (units int64, ok bool) {
 		text = strconv.FormatFloat(value, 'f', -1, 64)
 	}
 	whole, fraction, _ := strings.Cut(text, ".")
-	tenths, err := strconv.ParseInt(whole+(fraction + "00000000")[:8], 10, 64)
+	// A unit has seven decimals, so eight give tenths of a unit.
+	fraction = (fraction + "00000000")[:8]
+	tenths, err := strconv.ParseInt(whole+fraction, 10, 64)
 	rounded := math.Round(float64(tenths) / 10)
 	return int64(rounded), err == nil && math.Abs(rounded) <= limit*degree
 }
@@ -320,9 +323,11 @@ func (f feature) polygons() (polygons []polygon, err error) {
 		return nil, errors.New("the geometry must be a Polygon or a nonempty MultiPolygon")
 	}
 	for _, rings := range polygons {
-		err = cmp.Or(err, rings.validate())
+		if err := rings.validate(); err != nil {
+			return nil, err
+		}
 	}
-	return polygons, err
+	return polygons, nil
 }
 
 // validate finds the defects that are cheap to detect. It does not notice edges that cross.
@@ -373,11 +378,14 @@ func (s *service) activate(d *dataset) {
 	s.last = upload{}
 }
 
-// checkKept fails if next lacks one of these regions, which the caller's data refers to.
+// checkKept fails if next lacks one of these IDs, and d has it. Before the first upload, d is nil.
 func (d *dataset) checkKept(next *dataset, ids []string) error {
+	if d == nil {
+		return nil
+	}
 	var lost []string
 	for _, id := range ids {
-		if d != nil && d.byID[id] != nil && next.byID[id] == nil {
+		if d.byID[id] != nil && next.byID[id] == nil {
 			lost = append(lost, id)
 		}
 	}
