@@ -59,6 +59,9 @@ const (
 	maxLineBytes     = 64 << 10
 	maxNameBytes     = 256 // of a field, including the names of its parents
 	maxQueryBytes    = 500
+	defaultHits      = 100
+	maxHits          = 1000
+	fullFileBytes    = 1 << 20
 	maxSearchedBytes = 64 << 20 // A search opens no more files after it has read this much.
 	filterBits       = 1 << 18  // 32 KiB for each file
 )
@@ -86,7 +89,7 @@ func (f field) isTime() bool {
 	return slices.Contains([]string{"time", "timestamp", "@timestamp", "ts"}, f.name)
 }
 
-// parseTime reads a text, or Unix time in seconds (zap, Caddy) or milliseconds (pino). It rejects
+// parseTime reads a string, or Unix time in seconds (zap, Caddy) or milliseconds (pino). It rejects
 // a number from before September 2001, which is more likely a duration.
 func (f field) parseTime() (time.Time, error) {
 	number, _ := strconv.ParseFloat(f.value, 64)
@@ -279,7 +282,7 @@ func (q query) matches(e entry) bool {
 	if e.Time.Before(q.from) || !e.Time.Before(q.to) {
 		return false
 	}
-	// Splitting a line is slow. Without escapes, its text has each value as it is.
+	// fieldsOf is slow, so first search the raw line. Without JSON escapes, it has each value verbatim.
 	if !bytes.Contains(e.Line, []byte(`\`)) {
 		text := normalize(string(e.Line))
 		for _, t := range q.terms {
@@ -332,7 +335,8 @@ type savedIndex struct {
 	Words          []byte
 }
 
-// sourceOf identifies all that an index depends on. Raise the number when you change split.add.
+// sourceOf identifies everything that an index depends on: the code, the version of Unicode and the
+// file's content. Raise the leading 1 when you change split.add.
 func sourceOf(content []byte) string {
 	return fmt.Sprint("1 ", unicode.Version, " ", len(content), crc32.ChecksumIEEE(content))
 }
@@ -396,7 +400,7 @@ func (s *store) load() error {
 	if len(names) == 0 {
 		return s.openNext()
 	}
-	fmt.Sscanf(names[0], "%d", &s.nextID)
+	fmt.Sscanf(names[0], "%d", &s.nextID) // A malformed name fails the comparison with nextName.
 	for i, name := range names {
 		isFull := i < len(names)-1
 		// Only the last file can have a torn record, so openNext must not shorten any other.
@@ -425,28 +429,35 @@ func (s *store) load() error {
 // loadIndex adds the saved index of the file that starts at nextID, and reports whether it could.
 func (s *store) loadIndex(content []byte) bool {
 	path := filepath.Join(s.dir.Path, s.nextName())
-	var x savedIndex
-	journal.Read(path+".index", math.MaxInt64, func(saved savedIndex) { x = saved })
-	if x.Source != sourceOf(content) || len(x.Words) != len(filter{}) {
+	var saved savedIndex // It stays empty if the index is missing or damaged.
+	journal.Read(path+".index", math.MaxInt64, func(record savedIndex) { saved = record })
+	if saved.Source != sourceOf(content) || len(saved.Words) != len(filter{}) {
 		return false
 	}
-	loaded := &split{path, int64(len(content)), x.Oldest, x.Newest, (*filter)(x.Words)}
-	s.splits = append(s.splits, loaded)
-	s.nextID = x.NextID
+	s.splits = append(s.splits, &split{
+		path:   path,
+		size:   int64(len(content)),
+		oldest: saved.Oldest,
+		newest: saved.Newest,
+		words:  (*filter)(saved.Words),
+	})
+	s.nextID = saved.NextID
 	return true
 }
 
 // closeLast closes the last file, which is full, and saves its index.
 func (s *store) closeLast() error {
-	// If this file has lost lines, no start would get as far as the next one.
+	// After an error, this file may lack lines. A next file would then leave a gap, which load rejects.
 	if err := s.journal.Close(); err != nil {
 		return err
 	}
 	s.journal = nil
+
+	// Errors are ignored from here on, because the next start rebuilds an index that does not match.
 	last := s.splits[len(s.splits)-1]
-	content, _ := os.ReadFile(last.path) // After an error here or below, the index matches nothing.
-	x := savedIndex{sourceOf(content), s.nextID, last.oldest, last.newest, last.words[:]}
-	data, _ := json.Marshal(x)
+	content, _ := os.ReadFile(last.path)
+	saved := savedIndex{sourceOf(content), s.nextID, last.oldest, last.newest, last.words[:]}
+	data, _ := json.Marshal(saved)
 	os.WriteFile(last.path+".index", journal.Line(data), 0o600)
 	return nil
 }
@@ -534,7 +545,7 @@ func (s *store) search(q query, limit int, maxBytes int64) ([]entry, coverage, e
 		covered.Searched++
 
 		slices.SortFunc(entries, newestFirst)
-		enough := len(hits) + limit
+		enough := len(hits) + limit // Only this file's newest matches can be in the result.
 		for _, e := range entries {
 			if len(hits) < enough && q.matches(e) {
 				hits = append(hits, e)
@@ -601,7 +612,7 @@ func (s *service) ingest(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *service) search(w http.ResponseWriter, r *http.Request) error {
-	limit, err := serve.ReadLimit(r, 100, 1000)
+	limit, err := serve.ReadLimit(r, defaultHits, maxHits)
 	if err != nil {
 		return err
 	}
@@ -625,7 +636,7 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	}
 	defer dir.Close()
 
-	lines := &store{dir: dir, fileBytes: 1 << 20}
+	lines := &store{dir: dir, fileBytes: fullFileBytes}
 	if err := lines.load(); err != nil {
 		return err
 	}
