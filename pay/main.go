@@ -49,10 +49,12 @@ var usage = serve.Usage(defaultPort, defaultDir) + serve.UserHeaderUsage + `
   ADMIN            the user who controls all accounts (admin)`
 
 const (
-	defaultPort  = "8085"
-	defaultDir   = "data/pay"
-	maxBodyBytes = 16 << 10
-	maxAmount    = 1<<62 - 1 // also the highest balance, so a balance plus an amount fits in int64
+	defaultPort     = "8085"
+	defaultDir      = "data/pay"
+	maxBodyBytes    = 16 << 10
+	defaultPageSize = 50
+	maxPageSize     = 500
+	maxAmount       = 1<<62 - 1 // also the highest balance, so a balance plus an amount fits in int64
 )
 
 func main() {
@@ -268,7 +270,8 @@ func (l *ledger) apply(rec *record) {
 			a.Posted.Amount += change
 			a.entries = append(a.entries, entry{t.ID, change, a.Posted.Amount, t.CreatedAt})
 			l.accounts[a.ID] = a
-			if a.Kind == "asset" || (leg.Amount.Amount < 0 && a.Owner != rec.ID.User) {
+			isFromOtherUser := leg.Amount.Amount < 0 && a.Owner != rec.ID.User
+			if a.Kind == "asset" || isFromOtherUser {
 				l.byAdmins[rec.ID.Key] = rec
 			}
 		}
@@ -429,7 +432,7 @@ func (s api) postAccount(w http.ResponseWriter, r *http.Request, user string) er
 func (s api) postTransfer(w http.ResponseWriter, r *http.Request, user string) error {
 	err := s.post(w, r, user, &moveMoney{})
 	p, _ := errors.AsType[serve.Problem](err)
-	if p.Code == "json-type" { // Go's text is about a struct tag.
+	if p.Code == "json-type" { // The decoder's own message is about a Go struct tag.
 		const example = `{"from":"a","to":"b","amount":{"amount":"5000","currency":"KRW"}}`
 		return serve.Errorf(400, p.Code,
 			"a field has the wrong type; put an amount in quotes, as in %s", example)
@@ -485,7 +488,7 @@ func (s api) getEntries(w http.ResponseWriter, r *http.Request, user string) err
 	if err != nil {
 		return err
 	}
-	limit, err := serve.ReadLimit(r, 50, 500)
+	limit, err := serve.ReadLimit(r, defaultPageSize, maxPageSize)
 	if err != nil {
 		return err
 	}
