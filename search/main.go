@@ -54,11 +54,13 @@ const (
 	defaultPort = "8084"
 	defaultDir  = "data/search"
 
-	maxBodyBytes  = 1 << 20
-	maxQueryBytes = 500
-	maxQueryWords = 32
-	maxScanBytes  = 64 << 10  // to score one hit, for all terms together
-	maxPrice      = 1<<53 - 1 // JavaScript rounds larger integers
+	maxBodyBytes    = 1 << 20
+	maxQueryBytes   = 500
+	maxQueryWords   = 32
+	defaultPageSize = 20
+	maxPageSize     = 100
+	maxScanBytes    = 64 << 10  // to score one hit, for all terms together
+	maxPrice        = 1<<53 - 1 // JavaScript rounds larger integers
 )
 
 func main() {
@@ -373,8 +375,8 @@ func (q query) compare(a, b hit) int {
 	return cmp.Compare(a.Document.ID, b.Document.ID)
 }
 
-// search returns up to limit listings that contain all phrases. It starts after last, whose listing
-// may be gone, unless that is nil.
+// search returns up to limit listings that contain all phrases. If last is not nil, it starts after
+// that hit, even if its listing has been deleted.
 func (x *index) search(last *hit, q query, limit int) []hit {
 	if len(q.regions) == 0 {
 		q.regions = slices.Collect(maps.Keys(x.regions))
@@ -404,14 +406,20 @@ func (x *index) search(last *hit, q query, limit int) []hit {
 			if q.order == "newest" && isFull && l.serial < hits[limit-1].serial {
 				break // The rest of this region is even older.
 			}
+			if q.seller != "" && l.Seller != q.seller {
+				continue
+			}
 			// Only the text can decide: "자전 충전거치대" has both bigrams of 자전거, but not the word.
 			isMissing := func(prefix string) bool { return !strings.Contains(l.text, prefix) }
-			if (q.seller != "" && l.Seller != q.seller) || slices.ContainsFunc(prefixes, isMissing) {
+			if slices.ContainsFunc(prefixes, isMissing) {
 				continue
 			}
 			h := hit{&l.document, x.score(l, terms), l.serial}
-			if (last != nil && q.compare(h, *last) <= 0) || (isFull && q.compare(h, hits[limit-1]) > 0) {
-				continue
+			if last != nil && q.compare(h, *last) <= 0 {
+				continue // It belongs to an earlier page.
+			}
+			if isFull && q.compare(h, hits[limit-1]) > 0 {
+				continue // It belongs to a later page.
 			}
 			i, _ := slices.BinarySearchFunc(hits, h, q.compare)
 			hits = slices.Insert(hits, i, h)
@@ -422,7 +430,7 @@ func (x *index) search(last *hit, q query, limit int) []hit {
 }
 
 // score returns BM25, which favors rare terms, repeated terms and short listings. It adds a bonus for
-// each word that is more than a beginning, so that exact words rank first.
+// each word that matches exactly, so that those listings rank above matches of a prefix.
 func (x *index) score(l *listing, terms []string) float64 {
 	const k1 = 1.2 // how much repeating a term helps
 	const b = 0.75 // how much a long text hurts
@@ -471,6 +479,32 @@ type cursor struct {
 	ID              string
 }
 
+// checksum identifies a query, so that a cursor works only with the search that returned it.
+func (q query) checksum() uint32 {
+	return crc32.ChecksumIEEE(fmt.Append(nil, q.phrases, q.regions, q.order, q.seller))
+}
+
+// parseCursor returns the last hit of the previous page, or nil for an empty cursor. It fails if the
+// cursor is from another query, or if the scores that it depends on have changed.
+func (x *index) parseCursor(text string, q query) (*hit, error) {
+	if text == "" {
+		return nil, nil
+	}
+	var c cursor
+	data, err := base64.RawURLEncoding.DecodeString(text)
+	if err == nil {
+		err = json.Unmarshal(data, &c)
+	}
+	if err != nil || c.Search != q.checksum() {
+		return nil, serve.Errorf(400, "cursor-invalid", "cursor must be a next from the same search")
+	}
+	isByScore := q.order != "newest" && len(q.phrases) > 0
+	if isByScore && c.Version != x.version {
+		return nil, serve.Errorf(410, "cursor-forgotten", "a write has changed the scores; start again")
+	}
+	return &hit{&document{ID: c.ID}, c.Score, c.Serial}, nil
+}
+
 // find returns the page after a cursor, unless the client has left while it waited for the lock.
 // Otherwise one client could queue any number of searches by disconnecting after each.
 func (s *service) find(
@@ -482,27 +516,17 @@ func (s *service) find(
 		return nil, serve.Errorf(499, "client-gone", "the client has closed the connection")
 	}
 
-	checksum := crc32.ChecksumIEEE(fmt.Append(nil, q.phrases, q.regions, q.order, q.seller))
-	var c cursor
-	var after *hit
-	data, err := base64.RawURLEncoding.DecodeString(cursorText)
-	switch {
-	case cursorText == "": // This is the first page.
-	case err != nil || json.Unmarshal(data, &c) != nil || c.Search != checksum:
-		return nil, serve.Errorf(400, "cursor-invalid", "cursor must be a next from the same search")
-	case q.order != "newest" && len(q.phrases) > 0 && c.Version != s.index.version:
-		return nil, serve.Errorf(410, "cursor-forgotten",
-			"a write has changed the scores; start again")
-	default:
-		after = &hit{&document{ID: c.ID}, c.Score, c.Serial}
+	after, err := s.index.parseCursor(cursorText, q)
+	if err != nil {
+		return nil, err
 	}
 	hits := s.index.search(after, q, limit+1) // One more means another page.
 	if len(hits) <= limit {
 		return map[string]any{"items": hits}, nil
 	}
 	last := hits[limit-1]
-	c = cursor{checksum, s.index.version, last.serial, last.Score, last.Document.ID}
-	data, err = json.Marshal(c)
+	c := cursor{q.checksum(), s.index.version, last.serial, last.Score, last.Document.ID}
+	data, err := json.Marshal(c)
 	next := base64.RawURLEncoding.EncodeToString(data)
 	return map[string]any{"items": hits[:limit], "next": next}, err
 }
@@ -519,7 +543,8 @@ func (s *service) routes() []serve.Route {
 	}
 }
 
-// withWriter admits the administrator. It rejects a key, because a repeated write is applied again.
+// withWriter admits the administrator. It rejects an Idempotency-Key, because this service would
+// apply a repeated write again.
 func (s *service) withWriter(handle serve.HandlerFunc) serve.HandlerFunc {
 	return s.WithAdmin(func(w http.ResponseWriter, r *http.Request) error {
 		if r.Header.Get("Idempotency-Key") != "" {
@@ -542,7 +567,7 @@ func (s *service) putDocument(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	d.Seller = ""
+	d.Seller = "" // index.add derives it from the ID.
 	if err := s.commit(change{ID: d.ID, Document: &d}); err != nil {
 		return err
 	}
@@ -568,7 +593,7 @@ func (s *service) deleteDocument(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *service) search(w http.ResponseWriter, r *http.Request, _ string) error {
-	limit, err := serve.ReadLimit(r, 20, 100)
+	limit, err := serve.ReadLimit(r, defaultPageSize, maxPageSize)
 	if err != nil {
 		return err
 	}
