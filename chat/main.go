@@ -459,7 +459,8 @@ var keyPattern = regexp.MustCompile(`^[!-~]{0,255}$`)
 
 // create publishes an event with the request's key, and responds with its change.
 func (a api) create(w http.ResponseWriter, r *http.Request, e event) error {
-	e.Key = strings.Join(r.Header.Values("Idempotency-Key"), " ") // With two keys, the space is invalid.
+	// Two keys are joined by a space, which the pattern rejects.
+	e.Key = strings.Join(r.Header.Values("Idempotency-Key"), " ")
 	if !keyPattern.MatchString(e.Key) {
 		return serve.Errorf(400, "idempotency-key-invalid", "send one key that matches %s", keyPattern)
 	}
