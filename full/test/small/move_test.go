@@ -32,8 +32,8 @@ type movedSystem struct {
 	users map[string]servetest.Client // logged in
 }
 
-// TestMove runs the commands of the root's docs/move-to-full.md. Each fill function writes to a small service, and
-// returns the check of the full service.
+// TestMove runs the commands of docs/move-from-small.md. Each fill function writes to a small
+// service, and returns the check of the full service.
 func TestMove(t *testing.T) {
 	dir := t.TempDir()
 	testcheck.NoError(t, os.Mkdir(filepath.Join(dir, "full"), 0o700))
@@ -123,7 +123,7 @@ func TestMove(t *testing.T) {
 
 // readMovePage returns the page's last code block as startCommand, and the others as script.
 func readMovePage(t *testing.T, binDir string) (script, startCommand string) {
-	page, err := os.ReadFile("../../../docs/move-to-full.md")
+	page, err := os.ReadFile("../../docs/move-from-small.md")
 	testcheck.NoError(t, err)
 	text := strings.ReplaceAll(string(page), "full/dist/bin", binDir)
 	for _, block := range regexp.MustCompile("(?s)```\n(.*?)```\n").FindAllStringSubmatch(text, -1) {
