@@ -33,8 +33,8 @@ const (
 
 // logWrite prints a write and queues it for logs, if it may have succeeded.
 func (g *Gateway) logWrite(r *http.Request, user string, status int) {
-	// Without these, a user could hide a write by disconnecting. But logouts have no limit, so
-	// failed ones could fill the disk.
+	// A write with an unknown outcome is logged too, or a user could hide it by disconnecting. The
+	// exception is a logout, which has no rate limit, so failed ones could fill the disk.
 	isUnknown := (status == 502 || status == 503) && r.URL.Path != "/auth/logout"
 	if status >= 400 && !isUnknown {
 		return
@@ -82,7 +82,7 @@ func (q *auditQueue) add(line []byte) (err error) {
 	}
 	_, err = q.file.Write(line)
 	q.size += len(line)
-	if err != nil || q.size >= maxBatchBytes { // Half of a line would spoil the next one.
+	if err != nil || q.size >= maxBatchBytes { // A failed write can leave half of a line.
 		q.closeBatch()
 	}
 	return err
@@ -115,6 +115,7 @@ func (g *Gateway) sendAudit() error {
 	return nil
 }
 
+// sendBatch sends a batch's intact lines to logs, and removes its file unless a retry may succeed.
 func (g *Gateway) sendBatch(path string) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -131,7 +132,8 @@ func (g *Gateway) sendBatch(path string) error {
 	}
 	header := http.Header{"X-User": {g.Admin}}
 	_, err = g.Call(context.Background(), "logs", "POST /ingest", header, string(body), nil)
-	if p, _ := errors.AsType[serve.Problem](err); p.Status >= 400 && p.Status < 500 {
+	problem, _ := errors.AsType[serve.Problem](err)
+	if problem.Status >= 400 && problem.Status < 500 {
 		// A retry would block all later batches, for example after the clock was set back.
 		g.Log.Error("logs has rejected these lines", "error", err, "lines", string(body))
 	} else if err != nil {

@@ -39,6 +39,7 @@ const (
 
 var errBackup = errors.New("cannot update BACKUP; fix the following cause, or set it to another file")
 
+// A backup describes the backup file, and how much of each journal it has.
 type backup struct {
 	path, dataDir, id string
 

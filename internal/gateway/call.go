@@ -65,7 +65,7 @@ func (g *Gateway) Call(
 	}
 	response, data, err := g.send(request)
 	if os.IsTimeout(err) && ctx.Err() == nil {
-		g.suspect(service)
+		g.markHung(service)
 	}
 	switch {
 	case err != nil:

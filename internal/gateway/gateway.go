@@ -67,7 +67,7 @@ type Gateway struct {
 	verdicts verdicts
 	audit    auditQueue
 	switches switches
-	hung     sync.Map // has the names of the services that hang; see suspect
+	hung     sync.Map // has the names of the services that hang; see markHung
 
 	transport *http.Transport
 	socketDir string

@@ -33,7 +33,7 @@ func isWrite(method string) bool {
 	return method != "GET" && method != "HEAD" && method != "OPTIONS"
 }
 
-// limitAttempts limits the passwords that one address can have hashed.
+// limitAttempts limits each address's requests that hash a password.
 func (g *Gateway) limitAttempts(w http.ResponseWriter, r *http.Request) error {
 	if !slices.Contains(hashingPaths, r.URL.Path) {
 		return nil
@@ -43,7 +43,7 @@ func (g *Gateway) limitAttempts(w http.ResponseWriter, r *http.Request) error {
 	return g.throttle.count(w, "attempts from "+network.String(), maxAttempts)
 }
 
-// A slotKey has a service, so that one that hangs does not block a user's other requests.
+// A slotKey includes the service, so that a hung one does not block the user's other requests.
 type slotKey struct{ user, service string }
 
 // admit applies the limit on writes, and takes one of the user's slots. A response stays in memory

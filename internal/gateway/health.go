@@ -32,7 +32,7 @@ func (g *Gateway) isHealthy(ctx context.Context, service string) bool {
 }
 
 // getHealth fails with a problem that names the services that are not healthy. One that is switched
-// off is no failure, or a load balancer would take the others away too.
+// off is not a failure, or a load balancer would stop sending requests for all services.
 func (g *Gateway) getHealth(w http.ResponseWriter, r *http.Request) error {
 	names := slices.Sorted(maps.Keys(g.Services))
 	isHung := make([]bool, len(names))
@@ -61,10 +61,11 @@ func (g *Gateway) getHealth(w http.ResponseWriter, r *http.Request) error {
 	return serve.WriteHealth(w, nil)
 }
 
-// suspect makes each Call of a service fail immediately, until the service is healthy. Otherwise a
+// markHung makes each Call of a service fail immediately, until the service is healthy. Otherwise a
 // product that calls it under a lock would let every waiting request wait for all earlier timeouts.
-func (g *Gateway) suspect(service string) {
-	if _, isKnown := g.hung.LoadOrStore(service, true); isKnown {
+func (g *Gateway) markHung(service string) {
+	_, wasMarked := g.hung.LoadOrStore(service, true)
+	if wasMarked {
 		return
 	}
 	go func() {

@@ -55,7 +55,7 @@ func (g *Gateway) withServices(work func() error) error {
 		select {
 		case addr := <-listening[i]:
 			if filepath.IsAbs(addr) {
-				addr = name // See dial.
+				addr = name // It is a socket, which dial finds by the service's name.
 			}
 			g.addrs[name] = addr
 		case <-g.running.Done():
@@ -76,9 +76,12 @@ func (g *Gateway) runService(ctx context.Context, binDir, name string, listening
 	cmd.Env = append(os.Environ(), "DONGNE_SOCKET="+filepath.Join(g.socketDir, name),
 		"HOST=127.0.0.1", "PORT=0", "USER_HEADER=", "PEERS=", "PEER_SECRET=",
 		"ADMIN="+g.Admin, "DATA_DIR="+dir, "DONGNE_WATCH_STDIN=1", "DONGNE_IGNORE_SIGNALS=1")
-	input, inputErr := cmd.StdinPipe()
-	output, outputErr := cmd.StdoutPipe()
-	if err := cmp.Or(inputErr, outputErr); err != nil {
+	input, err := cmd.StdinPipe()
+	if err != nil {
+		return err
+	}
+	output, err := cmd.StdoutPipe()
+	if err != nil {
 		return err
 	}
 	cmd.Stderr = cmd.Stdout

@@ -115,11 +115,13 @@ func checkParent(path, dataDir string) error {
 	return err
 }
 
-// load reads the backup.
+// load reads the file into b. It fails if the file is not a backup, but only records any damage.
 func (b *backup) load() error {
-	b.size, b.sums = journal.FileSize(b.path), map[string]uint64{}
+	const maxFirstLineBytes = 1 << 10
+	b.size = journal.FileSize(b.path)
+	b.sums = map[string]uint64{}
 	var first []byte
-	err := journal.EachLine(b.path, 0, 1<<10, func(line []byte) error {
+	err := journal.EachLine(b.path, 0, maxFirstLineBytes, func(line []byte) error {
 		if first == nil {
 			first = bytes.Clone(line)
 		}
@@ -144,7 +146,7 @@ var tallySeed = maphash.MakeSeed()
 
 // add counts a record, and returns the bytes of its line in the journal.
 func (t *tally) add(record []byte) int64 {
-	size := int64(len("12345678 \n") + len(record))
+	size := int64(len("12345678 \n") + len(record)) // The line also has a CRC and a newline.
 	t.size += size
 	t.sum = 31*t.sum + maphash.Bytes(tallySeed, record) // The order counts too.
 	return size
@@ -230,7 +232,8 @@ func (b *backup) compare() error {
 	if faults == nil && total < b.total {
 		const advice = "restore a newer copy, or rename it to give up those records"
 		return fmt.Errorf("%s is damaged, and had records that the journals lack; %s", b.path, advice)
-	} else if faults == nil {
+	}
+	if faults == nil {
 		return nil
 	}
 	advice := "The backup has every intact record, so restore it"
@@ -248,23 +251,25 @@ type comparison struct {
 	end   int64  // of its last complete line; a zeroed end has lost its records, but not its size
 }
 
-// compareJournal reads the backup again only to describe a fault, because that is slow.
+// compareJournal compares the first size bytes of a journal with the backup's checksum of it. It
+// reads the backup again only to describe a fault, because that is slow.
 func (b *backup) compareJournal(name string, size int64) (c comparison, err error) {
-	var start tally // of the part that the backup has too
-	number, shared := 0, 0
+	var prefix tally // of the part that the backup has too
+	lineNumber := 0
+	shared := 0 // the number of records that are in both
 	err = journal.EachLine(b.journalPath(name), 0, size, func(line []byte) error {
-		number++
+		lineNumber++
 		c.end += int64(len(line))
 		record := journal.Parse(line)
 		if record == nil {
-			c.fault = fmt.Sprint("is damaged in line ", number)
+			c.fault = fmt.Sprint("is damaged in line ", lineNumber)
 			record = journal.Parse(line[bytes.LastIndexByte(line, 0)+1:]) // Zeros can hide its start.
 		}
 		if record != nil {
 			c.newer++
 		}
-		if start.size < b.copied[name] {
-			start.add(record)
+		if prefix.size < b.copied[name] {
+			prefix.add(record)
 			shared++
 		}
 		return nil
@@ -272,7 +277,7 @@ func (b *backup) compareJournal(name string, size int64) (c comparison, err erro
 	if errors.Is(err, os.ErrNotExist) {
 		return comparison{fault: "is missing"}, nil
 	}
-	if err == nil && (c.fault != "" || start != tally{b.copied[name], b.sums[name]}) {
+	if err == nil && (c.fault != "" || prefix != tally{b.copied[name], b.sums[name]}) {
 		c.fault = cmp.Or(c.fault, "lacks records of the backup")
 		shared, err = b.countShared(name)
 	}

@@ -96,8 +96,9 @@ func (g *Gateway) withAdmin(handle serve.HandlerFunc) serve.HandlerFunc {
 	})
 }
 
-// withOperator also admits a developer on this machine. A proxy may look like one, so the settings
-// must show none either, and a shop with real users always has one.
+// withOperator is like withAdmin, but also admits a local request without a token. A proxy's request
+// may look local, so that exception applies only without TRUSTED_PROXIES, and never to a guarded
+// shop, which always has a proxy.
 func (g *Gateway) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if !g.IsGuarded && len(g.proxies) == 0 && serve.IsLocal(r) {
@@ -158,11 +159,11 @@ type privateWriter struct {
 }
 
 func (w privateWriter) WriteHeader(status int) {
-	// This default cannot be set earlier, because ReverseProxy would add a service's value to it.
-	if status >= 200 && w.Header().Get("Cache-Control") == "" {
-		w.Header().Set("Cache-Control", "no-store")
-	}
-	if status >= 200 {
+	if status >= 200 { // A status such as 100 only precedes the response.
+		// This default cannot be set earlier, because ReverseProxy would add a service's value to it.
+		if w.Header().Get("Cache-Control") == "" {
+			w.Header().Set("Cache-Control", "no-store")
+		}
 		w.onStart(status)
 	}
 	w.ResponseWriter.WriteHeader(status)

@@ -22,7 +22,8 @@ import (
 
 const maxVerdicts = 20_000 // about 3 MB
 
-// A tokenHash is short for any token, and the time of its lookup reveals nothing about one.
+// A tokenHash replaces a token as a map's key. It is small even for a long token, and the duration
+// of a lookup reveals nothing about the stored tokens.
 type tokenHash = [sha256.Size]byte
 
 type verdict struct {
@@ -35,8 +36,8 @@ type verdict struct {
 type verdicts struct {
 	mu          sync.Mutex
 	byToken     map[tokenHash]verdict
-	doubted     time.Time // when the last write to auth ended
-	confirmed   time.Time // when the last lookup started
+	doubtedAt   time.Time // when the last write to auth ended
+	confirmedAt time.Time // when the last lookup started
 	revocations int       // in the response to that lookup
 }
 
@@ -45,7 +46,7 @@ func (v *verdicts) find(token tokenHash) string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	found := v.byToken[token]
-	isCurrent := v.confirmed.After(v.doubted) && found.revocations == v.revocations
+	isCurrent := v.confirmedAt.After(v.doubtedAt) && found.revocations == v.revocations
 	if !isCurrent || time.Now().Unix() >= found.expires {
 		return ""
 	}
@@ -66,8 +67,9 @@ func (v *verdicts) add(token tokenHash, response http.Header, started time.Time)
 		v.byToken = map[tokenHash]verdict{}
 	}
 	v.byToken[token] = added
-	if started.After(v.confirmed) {
-		v.confirmed, v.revocations = started, added.revocations
+	if started.After(v.confirmedAt) {
+		v.confirmedAt = started
+		v.revocations = added.revocations
 	}
 }
 
@@ -75,8 +77,8 @@ func (v *verdicts) add(token tokenHash, response http.Header, started time.Time)
 func (v *verdicts) doubt(until time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if until.After(v.doubted) {
-		v.doubted = until
+	if until.After(v.doubtedAt) {
+		v.doubtedAt = until
 	}
 }
 
