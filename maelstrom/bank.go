@@ -67,8 +67,8 @@ func (b *bank) step(client int, node string) {
 	first := pick(b.transfers[client]...)
 	again := b.send(client, first)
 	if again != first {
-		b.stop(invalid("A repeated request must keep its outcome, but %v was now %s.",
-			first, again.outcome).traceTransfers(first))
+		f := invalid("A repeated request must keep its outcome, but %v was now %s.", first, again.outcome)
+		b.stop(f.traceTransfers(first))
 	}
 	b.checkRead(b.retry, client, node, first)
 }

@@ -70,12 +70,14 @@ func (h *harness) letClientsWork(seconds float64) {
 	}
 }
 
+// logFault logs and counts a fault, which excuses the silence for all requests sent until now.
 func (h *harness) logFault(fault, format string, args ...any) {
 	h.logf(format, args...)
 	h.counts[fault]++
 	h.calmSince = h.now + tick.Seconds()
 }
 
+// mustLose reports whether a fault of the stores is active, and has yet to lose enough messages.
 func (h *harness) mustLose(fault string) bool {
 	active := slices.Contains(h.faults, fault) && !h.faultsOver && h.ctx.Err() == nil
 	return active && h.counts[fault] < h.maxLosses
@@ -92,7 +94,7 @@ func (h *harness) callStore(from *process, m message) {
 		h.logf("%s ignored %s", title, encode(request)) // Replies to replies might never end.
 		return
 	}
-	odds := 8
+	odds := 8 // While a fault is due, it hits one message in this many.
 	if request.kind() == "read" {
 		odds = 16 // A node that catches up or starts reads a lot, which would use up the losses.
 	}

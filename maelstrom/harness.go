@@ -67,7 +67,7 @@ func newHarness(ctx context.Context, o options) *harness {
 	h := &harness{
 		options:   o,
 		processes: map[string]*process{},
-		stores:    map[string]*store{"lin-kv": newStore(0), "seq-kv": newStore(31)},
+		stores:    map[string]*store{"lin-kv": newStore(0), "seq-kv": newStore(maxSeqKVLag)},
 		replies:   map[string]body{},
 		lastReply: map[string]body{},
 		counts:    map[string]int{},

@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// options has a subset of the full harness's options, with the same defaults. parseOptions
-// describes them.
+// options has the options of the command "test". parseOptions describes them.
 type options struct {
 	workloadName     string
 	bin              string

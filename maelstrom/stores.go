@@ -7,6 +7,8 @@ import (
 	"slices"
 )
 
+const maxSeqKVLag = 31 // in states, as in Maelstrom
+
 // A store is seq-kv or lin-kv. Each change creates a new state. A sequentially consistent store may
 // show a node any old state, as long as that node never goes back:
 //
@@ -16,7 +18,7 @@ import (
 //
 // A linearizable store is the same, except that it shows only the newest state.
 type store struct {
-	maxLag  int               // how many states a request may be behind; Maelstrom allows 31
+	maxLag  int               // how many states a request may be behind
 	values  map[string]string // the newest state
 	changes []change          // Change n led from state n to state n+1.
 	seen    map[string]int    // by node: the last state that it saw

@@ -138,7 +138,7 @@ func (r *registers) transact(send sender, client int, node string, ops []microOp
 	r.checkReads(t)
 }
 
-// checkReads checks where the values come from that a transaction has read.
+// checkReads checks the origin of each value that a transaction has read.
 func (r *registers) checkReads(t *txn) {
 	for i, op := range t.ops {
 		if op.kind != "r" || op.value == 0 {
@@ -151,7 +151,7 @@ func (r *registers) checkReads(t *txn) {
 		case writer == nil || !slices.Contains(writer.ops, write):
 			f = invalid("A value must come from a client, but %v read %d, which no client had written "+
 				"to the key %d.", t, op.value, op.key)
-		case r.model == readUncommitted:
+		case r.model == readUncommitted: // It has none of the rules below.
 		case writer.outcome == rejected:
 			f = invalid("A transaction must not read an aborted write (G1a), but %v read %d from %v, "+
 				"which was rejected.", t, op.value, writer)
@@ -209,9 +209,10 @@ func (r *registers) findDependencies() map[*txn][]dependency {
 			if writer == nil || writer == t || writer.outcome != acknowledged {
 				continue
 			}
-			add(dependency{t, writer, op.value, lastWrite(t.ops[i:], op.key) != 0})
+			writesLater := lastWrite(t.ops[i:], op.key) != 0
+			add(dependency{later: t, earlier: writer, value: op.value, overwrote: writesLater})
 			if own := lastWrite(t.ops[:i], op.key); own != 0 && readsOwnWrites {
-				add(dependency{writer, t, own, true})
+				add(dependency{later: writer, earlier: t, value: own, overwrote: true})
 			}
 		}
 	}

@@ -63,8 +63,8 @@ func (f *failure) traceSend(node string, value int) *failure {
 	return f.show(messages(anyClient, anyNode).with(value), messages(node, anyone).with(value))
 }
 
-// trace adds a value's broadcast, and the messages that carried it to a node.
-func (f *failure) trace(node string, value int) *failure {
+// traceDelivery adds a value's broadcast, and the messages that carried it to a node.
+func (f *failure) traceDelivery(node string, value int) *failure {
 	return f.show(messages(anyClient, anyNode).with(value), messages(anyone, node).with(value))
 }
 
@@ -86,7 +86,7 @@ func (f *failure) traceTransfers(transfers ...transfer) *failure {
 func (h *harness) newestState() int { return len(h.stores["seq-kv"].changes) }
 
 // addStaleRead adds the probable cause of a read that lacks something, if the node still has an old
-// value from seq-kv. The read was sent in the state sentIn, so later states lack nothing for it.
+// value from seq-kv. The read was sent in the state sentIn, so only an older state can be the cause.
 func (h *harness) addStaleRead(f *failure, node string, sentIn int) *failure {
 	key := ""
 	latest := -1
