@@ -50,7 +50,7 @@ func TestSeveralMachines(t *testing.T) {
 	for _, service := range []string{"chat", "logs"} {
 		onMachine := func(dir string) *strings.Replacer {
 			return strings.NewReplacer("/var/lib/private/dongne", dir, "/usr/lib/dongne", binDir,
-				"/root", home, "chat", service)
+				"/var/backups", home, "chat", service)
 		}
 		shell.run(onMachine(oldDir).Replace(commands[0]))
 		for _, command := range commands[1:] {
