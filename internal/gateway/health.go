@@ -46,6 +46,9 @@ func (g *Gateway) getHealth(w http.ResponseWriter, r *http.Request) error {
 		probes.Go(func() { isHung[i] = !g.isHealthy(r.Context(), name) })
 	}
 	probes.Wait()
+	if err := r.Context().Err(); err != nil {
+		return err // The client has left, so the failed probes say nothing about the services.
+	}
 
 	for i, name := range names {
 		if isHung[i] {

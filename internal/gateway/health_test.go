@@ -1,9 +1,12 @@
 package gateway
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -59,6 +62,19 @@ func TestHealthOfAnOwnersService(t *testing.T) {
 			startInMemory(t, time.Hour, respond, io.Discard).want("GET /health", "", want, "")
 		})
 	}
+}
+
+// The request log takes context.Canceled for a client that has left, and not for a failure.
+func TestAbandonedHealthCheckBlamesNoService(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startInMemory(t, time.Hour, func(http.ResponseWriter, *http.Request) {}, io.Discard)
+		ctx, leave := context.WithCancel(t.Context())
+		leave()
+		request := httptest.NewRequestWithContext(ctx, "GET", "/health", nil)
+		if err := c.g.getHealth(httptest.NewRecorder(), request); !errors.Is(err, context.Canceled) {
+			t.Errorf("getHealth(an abandoned request) = %v, want %v", err, context.Canceled)
+		}
+	})
 }
 
 func TestOnlySilenceEndsAResponse(t *testing.T) {
