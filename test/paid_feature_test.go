@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -126,15 +127,16 @@ func TestPaidFeatureRefund(t *testing.T) {
 	anna.pin("poor", "anna:1", 1).Want(409)
 	anna.deposit(10_000)
 	anna.pin("order-1", "anna:1", 3).Want(204)
-	anna.pin("order-2", "anna:2", 4).Want(204) // The shop could now afford a second refund.
+	anna.pin("'$(pwd)'", "anna:2", 4).Want(204) // The shop could now afford a second refund.
 
 	script := pageBlocks(t, "administer.md", "Administer the shop", "sh")
 	script = strings.ReplaceAll(script, "localhost:8080", p.Addr()) + pinsBlock(t, "Refund a pin", "sh")
 	shell := &Process{Binary: "bash", Dir: m.dir, Env: []string{"ADMIN_PASSWORD=" + authPassword}}
 	for range 2 {
 		got := shell.MustRun(t, "-ec", script)
-		if strings.Count(got, `"ClientKey"`) != 2 || strings.Contains(got, `"Key"`) {
-			t.Errorf("the commands printed %s, want the two paid pins without pay's keys", got)
+		keys := regexp.MustCompile(`"RefundKey":"([\w:+/=]+)"`).FindAllStringSubmatch(got, -1)
+		if len(keys) != 2 || !strings.Contains(script, keys[0][1]) || strings.Contains(got, "pwd") {
+			t.Errorf("the commands printed %s, want two paid pins with keys that are safe to paste", got)
 		}
 		anna.pin("order-1", "anna:1", 3).Want(204) // A late retry must not charge again.
 		anna.wantBalance(6000)
