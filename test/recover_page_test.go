@@ -63,8 +63,9 @@ func (s *deployedShop) try(script string) Result {
 	s.t.Helper()
 	s.commands++
 	const date = "date() { if [ $1 = -I ]; then echo today; else echo %d; fi; }\n"
+	const ssh = `ssh() { shift; (cd remote && "$@"); }` + "\n"
 	shell := Process{Binary: s.shell, Dir: s.gateway.Dir}
-	return shell.Run(s.t, "-c", fmt.Sprintf(date, s.commands)+script)
+	return shell.Run(s.t, "-c", fmt.Sprintf(date, s.commands)+ssh+script)
 }
 
 // run is like try, but stops the test if the script fails or prints an error.
@@ -126,7 +127,7 @@ func (s *deployedShop) restore(file string) {
 		s.t.Fatalf("%s = %+v, want success", step, got)
 	}
 	s.try(s.block("mv /mnt/backup"))
-	s.try("mv remote/shop-today remote/before-$(date +%s)")
+	s.try(s.block("ssh other-machine mv"))
 	s.gateway.Start(s.t)
 }
 

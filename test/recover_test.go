@@ -41,7 +41,7 @@ func TestShopRecovery(t *testing.T) {
 			s.sendCopy()
 			s.run("rm -r data disk && mkdir disk")
 			s.run(strings.Replace(s.block("shop-DATE"), "DATE", "today", 1))
-			s.run("mv remote/shop-today remote/before-$(date +%s)")
+			s.run(s.block("ssh other-machine mv"))
 			s.gateway.Start(s.t)
 			s.sendCopy()
 			s.run("cmp disk/shop remote/shop-today")
