@@ -21,7 +21,8 @@ const awkward = "order\U0002EBF0alpha \ua7cbamma \U0001FAE9 <\u2028\ufffd>"
 // releaseGo is an older Go that can build the last release. The go command downloads it.
 const releaseGo = "go1.26.8"
 
-// TestDataAcrossGoVersions upgrades from the last release as built with an older Go, and rolls back.
+// TestDataAcrossGoVersions upgrades from the last release as built with an older Go. It also
+// rolls back, unless a stored format has changed since.
 func TestDataAcrossGoVersions(t *testing.T) {
 	var packages []string
 	for _, dir := range serviceDirs() {
@@ -31,6 +32,12 @@ func TestDataAcrossGoVersions(t *testing.T) {
 	release := buildWith(t, source, packages, "GOTOOLCHAIN="+releaseGo)
 	current := buildWith(t, ".", packages)
 	t.Run("upgrade", func(t *testing.T) { checkDataAcrossBuilds(t, release, current) })
+	for _, dir := range serviceDirs() {
+		if hasUnreleasedFormat(t, dir) {
+			t.Logf("no rollback, because the release refuses the new format of %s", dir)
+			return
+		}
+	}
 	t.Run("rollback", func(t *testing.T) { checkDataAcrossBuilds(t, current, release) })
 }
 
