@@ -146,7 +146,8 @@ func (want recording) check(t *testing.T, c *cluster) {
 
 // Release 0.16.0 wrote the first directory. It has the key "once" from one day, and the keys "twice"
 // and "reused" from that day and again from 25 hours later. The second directory has format 3. Its
-// message was retried on another node after a partition of two days.
+// message was retried on another node after a partition of two days. Release 0.17.0 wrote the third
+// directory, also in format 3. Its message was retried on another node while the first one was down.
 func TestStoredKeys(t *testing.T) {
 	type request struct{ key, text, wantID string }
 	for _, test := range []struct {
@@ -171,6 +172,11 @@ func TestStoredKeys(t *testing.T) {
 			version: "76bed7a5", room: "0srtdygaw01vb",
 			history: []string{"0srtdyr6401vb hello", "0ssfwkdmw0140 end"},
 			retries: []request{{"twice", "hello", "0srtdyr6401vb"}},
+		},
+		{
+			version: "fedf7194", room: "0sstrf3ww01vb",
+			history: []string{"0sstrfbqr01vb hello", "0sstrfc5g0140 end"},
+			retries: []request{{"twice", "hello", "0sstrfbqr01vb"}},
 		},
 	} {
 		simulate(t, func(t *testing.T, c *cluster) {

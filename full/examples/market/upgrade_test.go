@@ -192,14 +192,23 @@ func TestStoredCorrections(t *testing.T) {
 // TestStoredWithoutDeadline opens data of format 6. Junho has paid for minji's chair, which is in the
 // snapshot, and for a lamp, which is in the log. The memos are those that pay has stored.
 func TestStoredWithoutDeadline(t *testing.T) {
-	p := start(t, servetest.Stored(t, "testdata/f5eaa1e5.tar.gz"), newStubs(t).URL, nil)
-	for id, memo := range map[string]string{
-		"f413d79f995f5017": "chair #do5wt1pj4529",
-		"182d6e09d979a9db": "lamp #do5wt2bdu568",
+	for commit, memos := range map[string]map[string]string{
+		"f5eaa1e5": {
+			"f413d79f995f5017": "chair #do5wt1pj4529",
+			"182d6e09d979a9db": "lamp #do5wt2bdu568",
+		},
+		"fedf7194": { // release 0.17.0
+			"3e2045be0be2a6e6": "chair #do6sswd8f6qa",
+			"27e954dabc455999": "lamp #do6sswvpidhi",
+		},
 	} {
-		got, began := p.market.listing(id).Purchase, transfer{Memo: memo}.began()
-		if got.Status != held || got.hasDeadline() || !got.At.Equal(began) {
-			t.Errorf("the purchase of %s is %+v, want it held since %v without a deadline", id, got, began)
+		p := start(t, servetest.Stored(t, "testdata/"+commit+".tar.gz"), newStubs(t).URL, nil)
+		for id, memo := range memos {
+			got, began := p.market.listing(id).Purchase, transfer{Memo: memo}.began()
+			if got.Status != held || got.hasDeadline() || !got.At.Equal(began) {
+				t.Errorf("%s: the purchase of %s is %+v, want it held since %v without a deadline",
+					commit, id, got, began)
+			}
 		}
 	}
 }

@@ -143,10 +143,10 @@ func TestStoredSnapshot(t *testing.T) {
 // TestStoredCommands runs verify and export on the ledgers of earlier versions, and expects the output
 // that each one produced. The ledger of 0.2.0 has escrows, a user's wallet, UTC offsets, long
 // strings and a snapshot. The ledger of 0.3.0 has format 2, with a payment to a login, and history
-// files. The ledger of 0.5.0 is like it, but its history files have a newer format. The ledger of
-// f5eaa1e5 has format 3, with two escrows that have no deadline.
+// files. The ledger of 0.5.0 is like it, but its history files have a newer format. The ledgers of
+// f5eaa1e5 and of 0.17.0 have format 3, each with two escrows that have no deadline.
 func TestStoredCommands(t *testing.T) {
-	for _, commit := range []string{"69627d4", "99e0cae3", "c12b911c", "f5eaa1e5"} {
+	for _, commit := range []string{"69627d4", "99e0cae3", "c12b911c", "f5eaa1e5", "fedf7194"} {
 		t.Run(commit, func(t *testing.T) {
 			checkStoredCommands(t, servetest.Stored(t, "../testdata/"+commit+".tar.gz"))
 		})

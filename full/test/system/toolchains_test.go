@@ -18,8 +18,9 @@ import (
 // JSON encoders may escape.
 const awkward = "order\U0002EBF0alpha \ua7cbamma \U0001FAE9 <\u2028\ufffd>"
 
-// releaseGo is an older Go that can build the last release. The go command downloads it.
-const releaseGo = "go1.26.8"
+// releaseGo is an older Go that can build the last release, so it is at least the version in that
+// release's go.mod. The go command downloads it.
+const releaseGo = "go1.27.0"
 
 // TestDataAcrossGoVersions upgrades from the last release as built with an older Go. It also
 // rolls back, unless a stored format has changed since.
