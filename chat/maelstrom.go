@@ -1,8 +1,8 @@
 //go:build maelstrom
 
 // This file turns the program into a node for Maelstrom's broadcast workload. A broadcast becomes
-// a chat message, a read returns the messages that one user has received from GET /stream, and
-// gossip uses the harness's network. Run it with "go run ./maelstrom check chat".
+// a chat message, a read returns the messages that one user has received from the history and from
+// GET /stream, and gossip uses the harness's network. Run it with "go run ./maelstrom check chat".
 //
 // It replaces the HTTP transport between peers, so a verdict says nothing about api.pullFrom or
 // POST /gossip. Only the tests cover those, membership, idempotency keys and the history's order.
@@ -27,6 +27,7 @@ import (
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 
 	"dongne/internal/journal"
+	"dongne/internal/serve"
 )
 
 const (
@@ -85,7 +86,9 @@ func (a *adapter) start(maelstrom.Message) error {
 		return err
 	}
 	a.roomID = created.Room.ID
-	a.connectUser()
+	if err := a.connectUser(); err != nil {
+		return err
+	}
 	close(a.started)
 	if restarted { // A restarted node gets no topology.
 		a.following.Do(a.followPeers)
@@ -93,16 +96,25 @@ func (a *adapter) start(maelstrom.Message) error {
 	return nil
 }
 
-// connectUser gives the user the stored messages, and opens a stream for all later ones.
-func (a *adapter) connectUser() {
-	for _, history := range a.chat.messages {
+// connectUser fetches the user's stored messages, and opens a stream for all later ones.
+func (a *adapter) connectUser() error {
+	chat := api{node: a.chat, running: context.Background()}
+	rooms, err := fetchAll[room](chat.listRooms, "", "cursor")
+	if err != nil {
+		return err
+	}
+	for _, r := range rooms {
+		history, err := fetchAll[*message](chat.listMessages, r.ID, "before")
+		if err != nil {
+			return err
+		}
 		for _, m := range history {
 			a.receive(m)
 		}
 	}
+
 	reader, writer := io.Pipe()
 	go func() {
-		chat := api{node: a.chat, running: context.Background()}
 		response := pipedResponse{httptest.NewRecorder(), writer}
 		request := httptest.NewRequest("GET", "/stream", nil)
 		writer.CloseWithError(chat.stream(response, request, streamUser))
@@ -110,6 +122,28 @@ func (a *adapter) connectUser() {
 	lines := bufio.NewScanner(reader)
 	lines.Scan() // The stream has its position once it has sent something.
 	go a.readStream(lines)
+	return nil
+}
+
+// fetchAll returns the items of all pages of a list. The pages are small, so that there are several.
+func fetchAll[T any](list serve.UserHandler, roomID, cursorName string) (items []T, err error) {
+	for cursor := ""; ; {
+		request := httptest.NewRequest("GET", "/?limit=3&"+cursorName+"="+cursor, nil)
+		request.SetPathValue("room", roomID)
+		response := httptest.NewRecorder()
+		if err := list(response, request, streamUser); err != nil {
+			return nil, err
+		}
+		var fetched page[T]
+		if err := json.Unmarshal(response.Body.Bytes(), &fetched); err != nil {
+			return nil, err
+		}
+		items = append(items, fetched.Items...)
+		if fetched.Next == "" {
+			return items, nil
+		}
+		cursor = fetched.Next
+	}
 }
 
 // A pipedResponse has no deadline, so the stream stays open if the machine stalls.
