@@ -40,7 +40,7 @@ func (t transfer) String() string {
 func (b *bank) send(client int, t transfer) transfer {
 	from, to := strconv.Itoa(t.from), strconv.Itoa(t.to)
 	request := object{"type": "transfer", "id": t.id, "from": from, "to": to, "amount": t.amount}
-	_, t.outcome = b.retry(client, pick(b.nodes...), request)
+	_, t.outcome = b.retry(client, anyNode, request)
 	return t
 }
 

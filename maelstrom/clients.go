@@ -143,12 +143,18 @@ func silence(client, node, kind string) *failure {
 }
 
 // hadFault reports whether a fault may have affected a request that was sent at the given time.
-func (h *harness) hadFault(sent float64) bool { return h.cutOff != nil || sent < h.calmSince }
+func (h *harness) hadFault(sent float64) bool {
+	return h.cutOff != nil || h.withoutStores != "" || sent < h.calmSince
+}
 
 // retry repeats a request until it succeeds, or until the bank rejects it for good. The request
-// must be safe to repeat.
+// must be safe to repeat. With anyNode, each attempt goes to a random node.
 func (h *harness) retry(client int, node string, request object) (reply body, result outcome) {
+	isAnyNode := node == anyNode
 	for failures := 0; failures < maxAttempts && h.ctx.Err() == nil; {
+		if isAnyNode {
+			node = pick(h.nodes...)
+		}
 		sent := h.now
 		reply, result = h.call(client, node, request)
 		isFinal := request["type"] == "transfer" && reply.code() == codePrecondition

@@ -11,6 +11,13 @@ import (
 
 var allFaults = []string{"partition", "kill", "store-partition", "lost-reply"}
 
+// A node stays cut off from the stores until it has lost this many requests. The time needs a limit,
+// because a node may wait forever for the first reply.
+const (
+	minCutLosses  = 30
+	maxCutSeconds = 10
+)
+
 // injectFaults returns when the time limit has passed and all faults have happened. The options
 // determine their number, so a slow machine takes longer, but tests no less.
 func (h *harness) injectFaults() {
@@ -49,6 +56,9 @@ func (h *harness) injectFaults() {
 		}
 	}
 
+	if slices.Contains(h.faults, "store-partition") && h.lastStoreUser != "" {
+		h.cutFromStores(h.lastStoreUser, interval)
+	}
 	h.sleep(end - h.now)
 	// This needs a limit, or nodes that use no store would run forever.
 	for range 20 * intervals {
@@ -58,6 +68,20 @@ func (h *harness) injectFaults() {
 		h.letClientsWork(0)
 	}
 	h.faultsOver = true
+}
+
+// cutFromStores loses all of a node's requests to the stores for a while, but none of its clients'.
+// That reaches the code for many failures in a row, which scattered losses never do.
+func (h *harness) cutFromStores(node string, minSeconds float64) {
+	h.withoutStores = node
+	h.logFault("cut from the stores", "FAULT: %s cannot reach the stores", node)
+	h.counts["lost in the cut"] = 0
+	end := h.now + maxCutSeconds
+	h.sleep(minSeconds)
+	h.wait(func() bool { return h.counts["lost in the cut"] >= minCutLosses || h.now >= end })
+	h.withoutStores = ""
+	h.logFault("heal", "FAULT: %s can reach the stores again", node)
+	h.letClientsWork(0)
 }
 
 // letClientsWork waits until some time has passed, and each client has finished four requests. A
@@ -92,6 +116,11 @@ func (h *harness) callStore(from *process, m message) {
 	title := fmt.Sprintf("%s -> %s %s %s:", from.node, m.Dest, request.kind(), key)
 	if request.kind() == "error" || strings.HasSuffix(request.kind(), "_ok") {
 		h.logf("%s ignored %s", title, encode(request)) // Replies to replies might never end.
+		return
+	}
+	h.lastStoreUser = from.node
+	if from.node == h.withoutStores {
+		h.logFault("lost in the cut", "%s FAULT, cut off %s", title, encode(request))
 		return
 	}
 	odds := 8 // While a fault is due, it hits one message in this many.

@@ -51,6 +51,9 @@ type harness struct {
 	started   [maxClients]int     // by client: how many requests it has made
 	finished  [maxClients]int     // by client: how many of its requests have ended
 
+	lastStoreUser string // the node that has last called a store
+	withoutStores string // the node that is cut off from the stores, if there is one
+
 	cutOff     []string // the nodes on one side of the partition, if there is one
 	maxLosses  int      // how many messages each fault of the stores must lose
 	faultsOver bool
