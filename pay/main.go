@@ -132,8 +132,9 @@ type requestID struct {
 
 // A slotLog stores the records. Any store with compare-and-swap can implement it.
 type slotLog interface {
-	// read returns nil for an empty slot. A stale read may also return nil for a recent slot.
-	read(slot int) (*record, error)
+	// read calls visit for each record from a slot on, until that fails. If the store's reads can be
+	// stale, it may miss the latest records.
+	read(slot int, visit func(*record) error) error
 	// create writes a slot if it is empty. After an error, the write may or may not take effect.
 	create(slot int, rec *record) (created bool, err error)
 }
@@ -152,11 +153,13 @@ func openFileLog(dir *journal.Dir) (f *fileLog, err error) {
 	return f, err
 }
 
-func (f *fileLog) read(slot int) (*record, error) {
-	if slot >= len(f.records) {
-		return nil, nil
+func (f *fileLog) read(slot int, visit func(*record) error) error {
+	for _, rec := range f.records[slot:] {
+		if err := visit(rec); err != nil {
+			return err
+		}
 	}
-	return f.records[slot], nil
+	return nil
 }
 
 func (f *fileLog) create(slot int, rec *record) (bool, error) {
@@ -243,17 +246,15 @@ func (l *ledger) outcome(id requestID) *record {
 }
 
 // catchUp applies the slots that the ledger has not seen yet.
-func (l *ledger) catchUp() error {
-	for {
-		rec, err := l.log.read(l.nextSlot)
-		if err != nil || rec == nil {
-			return err
-		}
-		if rec.Slot != l.nextSlot {
-			return fmt.Errorf("slot %d holds record %d; restore a backup", l.nextSlot, rec.Slot)
-		}
-		l.apply(rec)
+func (l *ledger) catchUp() error { return l.log.read(l.nextSlot, l.applyNext) }
+
+// applyNext applies a record from the log, and fails if it belongs to another slot.
+func (l *ledger) applyNext(rec *record) error {
+	if rec.Slot != l.nextSlot {
+		return fmt.Errorf("slot %d holds record %d; restore a backup", l.nextSlot, rec.Slot)
 	}
+	l.apply(rec)
+	return nil
 }
 
 // apply is the only function that changes the state. It checks no rules, because decide did.
@@ -283,7 +284,7 @@ func (l *ledger) account(user, id string) (account, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.catchUp(); err != nil {
-		return account{}, err
+		return account{}, errors.Join(serve.Errorf(503, "unavailable", "try again later"), err)
 	}
 	a, found := l.accounts[id]
 	if !found || !l.controls(user, a) {

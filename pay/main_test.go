@@ -310,12 +310,11 @@ func TestLargeLedger(t *testing.T) {
 	checkDeposits(t, s, deposits)
 
 	var lines []byte
-	for slot := range len(setup) + deposits {
-		rec, _ := log.read(slot)
+	must(t, log.read(0, func(rec *record) error {
 		data, err := json.Marshal(rec)
-		must(t, err)
 		lines = append(lines, journal.Line(data)...)
-	}
+		return err
+	}))
 	t.Chdir(t.TempDir())
 	must(t, os.Mkdir("data", 0o700))
 	must(t, os.WriteFile("data/journal", lines, 0o600))
@@ -472,10 +471,16 @@ func TestFailedWriteIsInvisible(t *testing.T) {
 // memoryLog never fails. Like a disk, it lets other goroutines run during a write.
 type memoryLog struct{ slots sync.Map }
 
-func (m *memoryLog) read(slot int) (*record, error) {
-	value, _ := m.slots.Load(slot)
-	rec, _ := value.(*record)
-	return rec, nil
+func (m *memoryLog) read(slot int, visit func(*record) error) error {
+	for ; ; slot++ {
+		value, found := m.slots.Load(slot)
+		if !found {
+			return nil
+		}
+		if err := visit(value.(*record)); err != nil {
+			return err
+		}
+	}
 }
 
 func (m *memoryLog) create(slot int, rec *record) (bool, error) {
@@ -557,14 +562,19 @@ func (f *flakyLog) nextFault() (fault string) {
 	return fault
 }
 
-func (f *flakyLog) read(slot int) (*record, error) {
-	switch fault := f.nextFault(); fault {
-	case "request lost", "reply lost":
-		return nil, errors.New(fault)
-	case "stale read":
-		return nil, nil
+func (f *flakyLog) read(slot int, visit func(*record) error) error {
+	for ; ; slot++ {
+		fault := f.nextFault()
+		if strings.HasSuffix(fault, "lost") {
+			return errors.New(fault)
+		}
+		if fault == "stale read" || f.slots[slot] == nil {
+			return nil
+		}
+		if err := visit(f.slots[slot]); err != nil {
+			return err
+		}
 	}
-	return f.slots[slot], nil
 }
 
 func (f *flakyLog) create(slot int, rec *record) (bool, error) {
@@ -577,6 +587,24 @@ func (f *flakyLog) create(slot int, rec *record) (bool, error) {
 		return false, errors.New(fault)
 	}
 	return isCreated, nil
+}
+
+func TestLastingOutage(t *testing.T) {
+	log := &flakyLog{slots: map[int]*record{}}
+	routes := api{ledger: newLedger(log, "admin")}.routes()
+	server := httptest.NewServer(serve.Handler(testLog(t), openapi, maxBodyBytes, routes))
+	defer server.Close()
+	s := testServer{url: server.URL}
+	s.check(t, setup)
+
+	log.faults = slices.Repeat([]string{"request lost"}, 40)
+	write := step{"minji", "c", "/transfers", pay(wallet, "shop", 30), 503, "outcome-unknown"}
+	s.check(t, slices.Repeat([]step{write}, 20))
+	s.check(t, slices.Repeat([]step{{"junho", "", "/accounts/shop", "", 503, "unavailable"}}, 20))
+	s.check(t, []step{
+		{"minji", "c", "/transfers", pay(wallet, "shop", 30), 201, `"id":"tr_5"`},
+		{"junho", "", "/accounts/shop", "", 200, `"amount":"30"`},
+	})
 }
 
 // Two ledgers share a log. After any faults and retries, they must have the balances of a map that
@@ -683,11 +711,11 @@ func start(t *testing.T, admin string, others ...string) testServer {
 	return testServer{url: "http://" + line.Addr, stop: stop}
 }
 
-func checkStartFails(t *testing.T, want string) {
+func checkStartFails(t *testing.T, want string, others ...string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := run(ctx, settings("admin"), testLog(t))
+	err := run(ctx, settings("admin", others...), testLog(t))
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("run() = %v, want an error with %q", err, want)
 	}

@@ -82,6 +82,12 @@ var chatBugs = []plantedBug{{
 	new:       "if e.Origin == n.origin { f.add(e) }",
 	test:      "TestFollow",
 	isChecked: true,
+}, {
+	name:      "history skips a message between pages",
+	old:       "result.Next = result.Items[0].ID",
+	new:       "result.Next = all[end-limit-1].ID",
+	test:      "TestManyMessages",
+	isChecked: true,
 }}
 
 var payBugs = []plantedBug{{
@@ -107,8 +113,8 @@ var payBugs = []plantedBug{{
 	test: "TestMoneyIsConservedAndARetryPaysOnce",
 }, {
 	name:      "keys of other writers forgotten",
-	old:       "l.apply(rec)\n\t}",
-	new:       "l.apply(rec)\ndelete(l.outcomes, rec.ID)\n}",
+	old:       "l.apply(rec)\n\treturn nil",
+	new:       "l.apply(rec)\ndelete(l.outcomes, rec.ID)\nreturn nil",
 	test:      "TestMoneyIsConservedAndARetryPaysOnce",
 	isChecked: true,
 }, {
@@ -130,8 +136,8 @@ var payBugs = []plantedBug{{
 	isChecked: true,
 }, {
 	name: "slot skipped after a read error",
-	old:  "l.log.read(l.nextSlot)",
-	new:  "l.log.read(l.nextSlot)\nif err != nil { l.nextSlot++ }",
+	old:  "return l.log.read(l.nextSlot, l.applyNext)",
+	new:  "err := l.log.read(l.nextSlot, l.applyNext)\nif err != nil { l.nextSlot++ }\nreturn err",
 	test: "TestMoneyIsConservedAndARetryPaysOnce",
 }, {
 	name: "no lock in commit",
@@ -153,7 +159,45 @@ var payBugs = []plantedBug{{
 	old:  "l.catchUp(); err != nil {\n\t\treturn account{}",
 	new:  "error(nil); err != nil {\nreturn account{}",
 	test: "TestConcurrentSpending",
+}, {
+	name:      "balance doubled",
+	old:       "return a, nil",
+	new:       "a.Posted.Amount *= 2\nreturn a, nil",
+	test:      "TestAPI",
+	isChecked: true,
+}, {
+	name:      "success after five store errors",
+	old:       "l.log.create(rec.Slot, rec)",
+	new:       "l.log.create(rec.Slot, rec)\nif isFifth(err) { return rec, false, nil }",
+	test:      "TestLastingOutage",
+	isChecked: true,
+}, {
+	name:      "slot skipped after five store errors",
+	old:       "l.log.create(rec.Slot, rec)",
+	new:       "l.log.create(rec.Slot, rec)\nif isFifth(err) { l.nextSlot++ }",
+	test:      "TestLastingOutage",
+	isChecked: true,
+}, {
+	name:      "old balance after five store errors",
+	old:       "l.catchUp(); err != nil {\n\t\treturn account{}",
+	new:       "l.catchUp(); !isFifth(err) && err != nil {\nreturn account{}",
+	test:      "TestLastingOutage",
+	isChecked: true,
 }}
+
+// isFifth is for the bugs that need a lasting outage. It is true from the fifth error in a row.
+const isFifth = `package main
+
+var failures int
+
+func isFifth(err error) bool {
+	failures++
+	if err == nil {
+		failures = 0
+	}
+	return failures >= 5
+}
+`
 
 func TestPlantedBugsAreCaught(t *testing.T) {
 	for service, bugs := range map[string][]plantedBug{"chat": chatBugs, "pay": payBugs} {
@@ -162,6 +206,7 @@ func TestPlantedBugsAreCaught(t *testing.T) {
 			t.Run(service+"/"+bug.name, func(t *testing.T) {
 				t.Parallel()
 				m := newOwnedModule(t)
+				m.write(service+"/fifth.go", isFifth)
 				m.edit(service+"/main.go", sourceEdit{bug.old, bug.new})
 				m.run("go test -vet=off -timeout=1m -v -run "+bug.test+" ./"+service+" >output", 1, "")
 				got := m.read("output")
