@@ -15,26 +15,36 @@
 // If two writers want slot 4, one creates it, and the other reads it and decides again, so no money
 // is spent twice. A retry finds its idempotency key in the log, and gets the stored outcome.
 //
-// Start reading at ledger.commit.
+// Start reading at ledger.commit. The log is a file for one process (fileLog), or is in etcd for
+// several (etcdLog).
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
 	_ "embed"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"math"
 	"net/http"
+	"net/url"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -46,7 +56,12 @@ import (
 var openapi []byte
 
 var usage = serve.Usage(defaultPort, defaultDir) + serve.UserHeaderUsage + `
-  ADMIN            the user who controls all accounts (admin)`
+  ADMIN            the user who controls all accounts (admin)
+  ETCD             the URLs of etcd's members, separated by commas, to share a ledger (none)
+  ETCD_CA          a PEM file with the CA of those members (the system's CAs)
+  ETCD_CERT        a PEM file with a client certificate for etcd (none)
+  ETCD_KEY         a PEM file with that certificate's key (none)
+The command "pay init" creates the ledger in ETCD, from the journal in DATA_DIR if there is one.`
 
 const (
 	defaultPort     = "8085"
@@ -58,6 +73,10 @@ const (
 )
 
 func main() {
+	if slices.Equal(os.Args[1:], []string{"init"}) {
+		serve.ExitOnError(runInit(os.Getenv, slog.New(slog.NewJSONHandler(os.Stdout, nil))))
+		return
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	log := serve.SetUpProcess(ctx, stop, usage)
 	serve.ExitOnError(run(ctx, os.Getenv, log))
@@ -123,6 +142,8 @@ type record struct {
 	Account     *account       `json:"account,omitempty"`
 	Transfer    *transfer      `json:"transfer,omitempty"`
 	Rejection   *serve.Problem `json:"rejection,omitempty"`
+
+	MovedToEtcd bool `json:"moved_to_etcd,omitzero"` // ends a journal, and is never in a slot
 }
 
 type requestID struct {
@@ -143,11 +164,16 @@ type slotLog interface {
 type fileLog struct {
 	journal *journal.Journal[*record]
 	records []*record
+	isMoved bool // by "pay init"
 }
 
 func openFileLog(dir *journal.Dir) (f *fileLog, err error) {
 	f = &fileLog{}
 	f.journal, err = journal.Open(dir, "journal", func(rec *record) {
+		if rec.MovedToEtcd {
+			f.isMoved = true
+			return
+		}
 		f.records = append(f.records, rec)
 	})
 	return f, err
@@ -508,6 +534,9 @@ func (s api) getEntries(w http.ResponseWriter, r *http.Request, user string) err
 
 // run loads the data, and serves requests until ctx is canceled or a write fails.
 func run(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
+	if getenv("ETCD") != "" {
+		return runOnEtcd(ctx, getenv, log)
+	}
 	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
 	if err != nil {
 		return err
@@ -517,6 +546,9 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	slots, err := openFileLog(dir)
 	if err != nil {
 		return err
+	}
+	if slots.isMoved {
+		return fmt.Errorf(`"pay init" has moved the ledger in %s to etcd; set ETCD`, dir.Path)
 	}
 	access := serve.ReadAccess(getenv)
 	l := newLedger(slots, access.Admin)
@@ -528,4 +560,408 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
 	err = serve.ListenUntil(dir.Watch(ctx), log, server)
 	return errors.Join(err, serve.Shutdown(server), dir.Err())
+}
+
+// The rest of this file is only for the setting ETCD.
+
+// runOnEtcd is like run, but stops if etcd loses data. It writes no file, so it needs no lock.
+func runOnEtcd(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
+	etcd, err := newEtcdClient(getenv)
+	if err != nil {
+		return err
+	}
+	if err := checkMoved(cmp.Or(getenv("DATA_DIR"), defaultDir)); err != nil {
+		return err
+	}
+	access := serve.ReadAccess(getenv)
+	slots := &etcdLog{etcd: etcd, last: ledgerMark}
+	l := newLedger(slots, access.Admin)
+	if err := slots.load(l); err != nil {
+		return fmt.Errorf("cannot load the ledger from ETCD: %w", err)
+	}
+
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	go func() { stop(slots.watch(ctx, l)) }()
+	health := serve.Route{Pattern: "GET /health", Handle: etcd.health}
+	handler := serve.Handler(log, openapi, maxBodyBytes, append(api{access, l}.routes(), health))
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	err = serve.ListenUntil(ctx, log, server)
+	if errors.Is(context.Cause(ctx), errUnusable) {
+		err = context.Cause(ctx)
+	}
+	return errors.Join(err, serve.Shutdown(server))
+}
+
+// checkMoved fails if a directory's journal has records that "pay init" has not moved to etcd.
+func checkMoved(dir string) error {
+	path := filepath.Join(dir, "journal")
+	var last []byte // Decoding the others would slow the startup.
+	err := journal.EachLine(path, 0, math.MaxInt64, func(line []byte) error {
+		last = append(last[:0], line...)
+		return nil
+	})
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if last != nil && !bytes.Contains(last, []byte(`"moved_to_etcd":true`)) {
+		return fmt.Errorf(`%s has its own ledger; run "pay init", or set another DATA_DIR`, path)
+	}
+	return nil
+}
+
+// runInit creates the ledger in etcd. It copies the journal, ends it, and only then writes
+// ledgerMark. So wherever it is interrupted, at most one of the two copies accepts transfers.
+func runInit(getenv func(string) string, log *slog.Logger) error {
+	etcd, err := newEtcdClient(getenv)
+	if err != nil {
+		return err
+	}
+	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	file, err := openFileLog(dir)
+	if err != nil {
+		return err
+	}
+	if err := newLedger(file, "").catchUp(); err != nil {
+		return fmt.Errorf("cannot read the journal in %s: %w", dir.Path, err)
+	}
+
+	if err := copyToEtcd(file, etcd); err != nil {
+		return err
+	}
+	if !file.isMoved {
+		if err := file.journal.Append(&record{MovedToEtcd: true}); err != nil {
+			return err
+		}
+	}
+	noMoreSlots := pair{Key: slotKey(len(file.records))}
+	if err := checkCreated(etcd.create([]pair{ledgerMark}, noMoreSlots)); err != nil {
+		return err
+	}
+	log.Info("the ledger is in etcd", "slots", len(file.records))
+	return nil
+}
+
+// copyToEtcd fails unless etcd is empty, or has only the keys of an earlier "pay init" of this file.
+func copyToEtcd(file *fileLog, etcd *etcdClient) error {
+	var slots []pair
+	for _, rec := range file.records {
+		slots = append(slots, slotPair(rec))
+	}
+	wanted := append(slots, ledgerMark)
+	stored, err := etcd.count([]byte{0}, []byte{0}) // For etcd, this range means all keys.
+	switch {
+	case err != nil:
+		return err
+	case stored > len(wanted):
+		return errOtherData
+	case stored < len(slots) && file.isMoved:
+		return errors.New("the journal was moved before, so it lacks all later transfers; " +
+			"check ETCD, or restore a snapshot of etcd")
+	}
+	for batch := range slices.Chunk(wanted[:stored], maxTxnKeys) {
+		if err := checkCreated(etcd.create(nil, batch...)); err != nil {
+			return err
+		}
+	}
+	noMark := pair{Key: ledgerMark.Key} // Another "pay init" may be running.
+	for batch := range slices.Chunk(slots[min(stored, len(slots)):], maxTxnKeys) {
+		if err := checkCreated(etcd.create(batch, noMark)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkCreated(created bool, err error) error {
+	if err == nil && !created {
+		return errOtherData
+	}
+	return err
+}
+
+const (
+	attemptTimeout = time.Second     // for one request to one member of etcd
+	retryTimeout   = 3 * time.Second // An election takes about 2 s with etcd's default settings.
+	maxRangeKeys   = 1000
+	maxCountKeys   = 10_000
+	maxTxnKeys     = 50 // etcd allows 128 operations, and create needs two for each key.
+)
+
+var (
+	// ledgerMark precedes slot 0. Without it, a wiped etcd would look like a new ledger.
+	ledgerMark = pair{slotKey(-1), []byte("dongne pay 1")}
+
+	errNoLedger  = errors.New(`etcd has no ledger; restore its snapshot, or run "pay init" once`)
+	errOtherData = errors.New("etcd already has a ledger or other data; check ETCD")
+	errUnusable  = errors.New("the ledger in etcd is unusable")
+)
+
+func slotKey(slot int) []byte { return fmt.Appendf(nil, "pay/%012d", slot) }
+
+func slotPair(rec *record) pair {
+	data, _ := json.Marshal(rec) // A record is plain data.
+	return pair{slotKey(rec.Slot), data}
+}
+
+// etcdLog is a slotLog with one key per slot. Its reads are never stale. Each call also checks the
+// last key that it has seen, so it never builds on an etcd that was wiped or restored.
+type etcdLog struct {
+	etcd *etcdClient
+
+	// The ledger's lock guards these.
+	last    pair
+	written int // the last slot that this process has created
+}
+
+func (e *etcdLog) create(slot int, rec *record) (bool, error) {
+	if err := e.etcd.lastError(); err != nil {
+		return false, err
+	}
+	// A busy process would win every slot against one that is farther from etcd. So at every 100th
+	// slot, the recent writers give the others a turn.
+	if slot%100 == 0 && slot-e.written < 50 {
+		time.Sleep(25 * time.Millisecond)
+	}
+	next := slotPair(rec)
+	created, err := e.etcd.create([]pair{next}, e.last)
+	if created {
+		e.last = next
+		e.written = slot
+	}
+	return created, err
+}
+
+func (e *etcdLog) read(_ int, visit func(*record) error) error {
+	if err := e.etcd.lastError(); err != nil {
+		return err
+	}
+	for {
+		request := object{"key": e.last.Key, "range_end": []byte("pay0"), "limit": maxRangeKeys}
+		page, err := e.etcd.call("range", request) // "pay0" follows all keys that start with "pay/".
+		if err != nil {
+			return err
+		}
+		if err := e.visitPage(page.KVs, visit); err != nil || !page.More {
+			return err
+		}
+	}
+}
+
+// visitPage calls visit for the records in a page, which must start with the last key seen.
+func (e *etcdLog) visitPage(page []pair, visit func(*record) error) error {
+	if len(page) == 0 || !bytes.Equal(page[0].Value, e.last.Value) {
+		return fmt.Errorf("%w: the key %s is lost; restore a snapshot", errUnusable, e.last.Key)
+	}
+	asInJournal := jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
+	for _, p := range page[1:] {
+		var rec record
+		err := jsonv2.Unmarshal(p.Value, &rec, asInJournal)
+		if err == nil {
+			err = visit(&rec)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %s: %w", errUnusable, p.Key, err)
+		}
+		e.last = p
+	}
+	return nil
+}
+
+// load fills an empty ledger faster than catchUp would. It fetches four pages at a time, and gives
+// each range a near end, because etcd walks through all keys of a range despite a limit.
+func (e *etcdLog) load(l *ledger) error {
+	marks, err := e.etcd.count(slotKey(-1), slotKey(0))
+	if marks == 0 {
+		return cmp.Or(err, errNoLedger)
+	}
+	var pages []func() (etcdReply, error)
+	for next := 0; ; pages = pages[1:] {
+		for ; len(pages) < 4; next += maxRangeKeys {
+			request := object{"key": slotKey(next - 1), "range_end": slotKey(next + maxRangeKeys)}
+			fetch := sync.OnceValues(func() (etcdReply, error) { return e.etcd.call("range", request) })
+			go fetch()
+			pages = append(pages, fetch)
+		}
+		page, err := pages[0]()
+		if err != nil {
+			return err
+		}
+		if err := e.visitPage(page.KVs, l.applyNext); err != nil {
+			return err
+		}
+		if len(page.KVs) <= maxRangeKeys {
+			return l.catchUp() // This fails if the page has ended at a gap.
+		}
+	}
+}
+
+// watch runs until ctx is canceled, or returns errUnusable. Each second, it reads the new slots, and
+// counts some of the old ones. That count also finds out when an outage has ended.
+func (e *etcdLog) watch(ctx context.Context, l *ledger) error {
+	for first := 0; ctx.Err() == nil; time.Sleep(time.Second) {
+		l.mu.Lock()
+		err := l.catchUp()
+		seen := l.nextSlot
+		l.mu.Unlock()
+		if errors.Is(err, errUnusable) {
+			return err
+		}
+		end := min(first+maxCountKeys, seen)
+		stored, err := e.etcd.count(slotKey(first), slotKey(end))
+		if err == nil && stored < end-first {
+			return fmt.Errorf("%w: a slot before %d is lost; restore a snapshot", errUnusable, end)
+		}
+		first = end
+		if first == seen {
+			first = 0
+		}
+	}
+	return nil
+}
+
+// An etcdClient calls etcd's JSON API: https://etcd.io/docs/v3.7/dev-guide/api_grpc_gateway/.
+type etcdClient struct {
+	urls    []string
+	http    *http.Client
+	current atomic.Int64          // the index of the URL to try first
+	failure atomic.Pointer[error] // nil unless the last call has failed
+}
+
+type object map[string]any
+
+// A pair is a key and its value. In a condition, a nil value means that the key is absent.
+type pair struct {
+	Key   []byte `json:"key"`
+	Value []byte `json:"value"`
+}
+
+type etcdReply struct {
+	KVs       []pair `json:"kvs"`
+	More      bool   `json:"more"`
+	Count     int    `json:"count,string"`
+	Succeeded bool   `json:"succeeded"`
+	Responses []struct {
+		Txn *etcdReply `json:"response_txn"`
+	} `json:"responses"`
+}
+
+func newEtcdClient(getenv func(string) string) (*etcdClient, error) {
+	var config tls.Config
+	if path := getenv("ETCD_CA"); path != "" {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			return nil, fmt.Errorf("ETCD_CA: %w", err)
+		}
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(data) {
+			return nil, fmt.Errorf("ETCD_CA: %s has no certificate in PEM format", path)
+		}
+	}
+	if cert, key := getenv("ETCD_CERT"), getenv("ETCD_KEY"); cert != "" || key != "" {
+		certificate, err := tls.LoadX509KeyPair(cert, key)
+		if err != nil {
+			return nil, fmt.Errorf("ETCD_CERT and ETCD_KEY must both name PEM files: %w", err)
+		}
+		config.Certificates = []tls.Certificate{certificate}
+	}
+
+	var urls []string
+	for entry := range strings.SplitSeq(getenv("ETCD"), ",") {
+		base, err := url.Parse(strings.TrimSpace(entry))
+		if err != nil || base.Host == "" || (base.Scheme != "http" && base.Scheme != "https") {
+			return nil, fmt.Errorf("ETCD: %q must have the form http://127.0.0.1:2379", entry)
+		}
+		if base.Scheme == "http" && (config.RootCAs != nil || config.Certificates != nil) {
+			return nil, fmt.Errorf("ETCD: %q must start with https, to use your certificates", entry)
+		}
+		urls = append(urls, base.JoinPath("v3/kv/").String())
+	}
+	transport := &http.Transport{TLSClientConfig: &config}
+	client := &http.Client{Transport: transport, Timeout: attemptTimeout}
+	return &etcdClient{urls: urls, http: client}, nil
+}
+
+// lastError returns the error of the last call. While there is one, requests must fail immediately,
+// or each of those that wait for the ledger's lock would add its own timeout.
+func (c *etcdClient) lastError() error {
+	if err := c.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+func (c *etcdClient) health(w http.ResponseWriter, _ *http.Request) error {
+	if err := c.lastError(); err != nil {
+		return errors.Join(serve.Errorf(503, "unhealthy", "cannot reach a quorum of etcd"), err)
+	}
+	return serve.WriteHealth(w, nil)
+}
+
+func (c *etcdClient) count(first, end []byte) (int, error) {
+	reply, err := c.call("range", object{"key": first, "range_end": end, "count_only": true})
+	return reply.Count, err
+}
+
+// create writes pairs in one transaction, if their keys are absent and all conditions hold. It also
+// returns true if an earlier attempt has written them, whose reply was lost.
+func (c *etcdClient) create(pairs []pair, conditions ...pair) (bool, error) {
+	var before, puts []object
+	for _, p := range conditions {
+		before = append(before, comparison(p))
+	}
+	after := slices.Clone(before)
+	for _, p := range pairs {
+		before = append(before, comparison(pair{Key: p.Key}))
+		puts = append(puts, object{"request_put": p})
+		after = append(after, comparison(p))
+	}
+	checkAfter := []object{{"request_txn": object{"compare": after}}}
+	reply, err := c.call("txn", object{"compare": before, "success": puts, "failure": checkAfter})
+	return reply.Succeeded || (len(reply.Responses) == 1 && reply.Responses[0].Txn.Succeeded), err
+}
+
+func comparison(p pair) object {
+	if p.Value == nil {
+		return object{"key": p.Key, "target": "VERSION", "version": 0}
+	}
+	return object{"key": p.Key, "target": "VALUE", "value": p.Value}
+}
+
+// call sends a request to one member after another, until one responds or retryTimeout has passed.
+func (c *etcdClient) call(method string, request object) (etcdReply, error) {
+	body, _ := json.Marshal(request) // A request is plain data.
+	deadline := time.Now().Add(retryTimeout)
+	for {
+		i := c.current.Load()
+		reply, status, err := c.post(c.urls[i]+method, body)
+		if err == nil || status == 429 { // At its quota, etcd rejects writes, but reads still work.
+			c.failure.Store(nil)
+			return reply, err
+		}
+		c.current.CompareAndSwap(i, (i+1)%int64(len(c.urls)))
+		if time.Now().After(deadline) {
+			c.failure.Store(&err)
+			return etcdReply{}, err
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+func (c *etcdClient) post(address string, body []byte) (reply etcdReply, status int, err error) {
+	response, err := c.http.Post(address, "application/json", bytes.NewReader(body))
+	if err != nil {
+		return reply, 0, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != 200 {
+		text, _ := io.ReadAll(io.LimitReader(response.Body, 300))
+		return reply, response.StatusCode, fmt.Errorf("%s: %s: %s", address, response.Status, text)
+	}
+	err = jsonv2.UnmarshalRead(response.Body, &reply)
+	return reply, 200, err
 }

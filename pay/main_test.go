@@ -664,6 +664,60 @@ func TestMoneyIsConservedAndARetryPaysOnce(t *testing.T) {
 	})
 }
 
+// The system tests run pay on a real etcd. These need none.
+
+func TestEtcdSettings(t *testing.T) {
+	t.Chdir(t.TempDir())
+	must(t, os.WriteFile("text", []byte("no certificate"), 0o600))
+	const etcd = "ETCD=https://127.0.0.1:0"
+	for want, env := range map[string][]string{
+		`ETCD: "localhost:2379" must have the form`: {"ETCD=localhost:2379"},
+		`ETCD: "" must have the form`:               {etcd + ","},
+		"ETCD_CA: open missing":                     {etcd, "ETCD_CA=missing"},
+		"ETCD_CA: text has no certificate":          {etcd, "ETCD_CA=text"},
+		"ETCD_CERT and ETCD_KEY must both":          {etcd, "ETCD_KEY=text"},
+	} {
+		checkStartFails(t, want, env...)
+	}
+}
+
+func TestEtcdDoesNotHideAJournal(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	s.check(t, setup)
+	s.send(t, step{"minji", `"moved_to_etcd":true`, "/transfers", pay(wallet, "shop", 1), 201, ""})
+	s.stop()
+	checkStartFails(t, `has its own ledger; run "pay init"`, "ETCD=http://127.0.0.1:0")
+}
+
+// silentEtcd lets each request time out.
+type silentEtcd struct{}
+
+func (silentEtcd) RoundTrip(r *http.Request) (*http.Response, error) {
+	<-r.Context().Done()
+	return nil, r.Context().Err()
+}
+
+func TestOnlyOneRequestWaitsForEtcd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		etcd, err := newEtcdClient(settings("admin", "ETCD=http://a, http://b, http://c"))
+		must(t, err)
+		etcd.http.Transport = silentEtcd{}
+		l := newLedger(&etcdLog{etcd: etcd, last: ledgerMark}, "admin")
+		begin := time.Now()
+		for i := range 1000 { // The ledger's lock would also make concurrent requests take turns.
+			_, _, writeErr := l.commit(requestID{"admin", fmt.Sprint(i)}, &openAccount{ID: "shop"})
+			_, readErr := l.account("admin", "shop")
+			if writeErr == nil || !strings.Contains(readErr.Error(), "503 unavailable") {
+				t.Fatalf("the errors are %v and %v, want two for the outage", writeErr, readErr)
+			}
+		}
+		if elapsed := time.Since(begin); elapsed > 4*time.Second {
+			t.Errorf("the requests took %v, want at most 4s", elapsed)
+		}
+	})
+}
+
 type testServer struct {
 	url   string
 	stop  func()

@@ -11,6 +11,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"net/url"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -222,32 +224,90 @@ func BenchmarkLogs(b *testing.B) {
 	})
 }
 
-// An account has about 20 entries.
+// payClients spread their requests over some processes and accounts.
+type payClients struct {
+	b         *testing.B
+	processes []*Process
+	accounts  int
+}
+
+func (p payClients) id(n int) string { return fmt.Sprint("a", n%p.accounts) }
+
+func (p payClients) admin() Client {
+	return p.processes[rand.N(len(p.processes))].Client(p.b).As("admin")
+}
+
+func (p payClients) post(path, body string) (*Reply, error) {
+	return payKey(p.admin(), rand.Int64()).Try("POST", path, body)
+}
+
+// fill opens and funds the accounts, and gives each about 20 entries.
+func (p payClients) fill() {
+	p.post("/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`)
+	sendAll(p.b, p.accounts, func(n int) (*Reply, error) {
+		p.post("/accounts", fmt.Sprintf(`{"id":%q,"currency":"KRW"}`, p.id(n)))
+		return p.post("/transfers", payBody("cash", p.id(n), 1e12))
+	})
+	sendAll(p.b, 10*p.accounts, p.transfer)
+}
+
+func (p payClients) transfer(int) (*Reply, error) {
+	from, distance := rand.N(p.accounts), 1+rand.N(p.accounts-1)
+	return p.post("/transfers", payBody(p.id(from), p.id(from+distance), 1+rand.Int64N(50_000)))
+}
+
+func (p payClients) balance(int) (*Reply, error) {
+	return p.admin().Try("GET", "/accounts/"+p.id(rand.N(p.accounts)), nil)
+}
+
+func (p payClients) statement(int) (*Reply, error) {
+	return p.admin().Try("GET", "/accounts/"+p.id(rand.N(p.accounts))+"/entries", nil)
+}
+
 func BenchmarkPay(b *testing.B) {
 	benchmarkService(b, "pay", func(b *testing.B, p *Process, size int) []benchmarkRoute {
 		p.Start(b)
-		c := p.Client(b).As("admin")
-		post := func(path, body string) (*Reply, error) {
-			return payKey(c, rand.Int64()).Try("POST", path, body)
+		clients := payClients{b, []*Process{p}, size / 10}
+		clients.fill()
+		return []benchmarkRoute{
+			{"balance", clients.balance}, {"statement", clients.statement}, {"transfer", clients.transfer},
 		}
-		payKey(c, "cash").Post("/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`).Want(201)
-		accounts := size / 10
-		id := func(n int) string { return fmt.Sprint("a", n%accounts) }
-		sendAll(b, accounts, func(n int) (*Reply, error) {
-			post("/accounts", fmt.Sprintf(`{"id":%q,"currency":"KRW"}`, id(n)))
-			return post("/transfers", payBody("cash", id(n), 1e12))
-		})
-		transfer := func(int) (*Reply, error) {
-			from, distance := rand.N(accounts), 1+rand.N(accounts-1)
-			return post("/transfers", payBody(id(from), id(from+distance), 1+rand.Int64N(50_000)))
-		}
-		sendAll(b, size, transfer)
-		return []benchmarkRoute{{"balance", func(int) (*Reply, error) {
-			return c.Try("GET", "/accounts/"+id(rand.N(accounts)), nil)
-		}}, {"statement", func(int) (*Reply, error) {
-			return c.Try("GET", "/accounts/"+id(rand.N(accounts))+"/entries", nil)
-		}}, {"transfer", transfer}}
 	})
+}
+
+// BenchmarkStores compares a file with three members of the etcd in PATH, on the same ledger.
+func BenchmarkStores(b *testing.B) {
+	if _, err := exec.LookPath("etcd"); err != nil {
+		b.Skip(err)
+	}
+	const accounts = 10_000
+	c := startCluster(b, 3)
+	shared := []*Process{c.newPay(0), c.newPay(1), c.newPay(2)}
+	file := &Process{Binary: program(b, "pay"), Dir: b.TempDir(), Env: []string{"DATA_DIR=data"}}
+	file.Start(b)
+	payClients{b, []*Process{file}, accounts}.fill()
+	file.End(b)
+	must(b, os.CopyFS(shared[0].Dir, os.DirFS(file.Dir)))
+	shared[0].MustRun(b, "init")
+
+	for name, p := range map[string]*Process{"file": file, "etcd": shared[0]} {
+		b.Run(name+"/start", func(b *testing.B) {
+			for b.Loop() {
+				p.Start(b)
+				p.Kill()
+			}
+		})
+	}
+	for _, p := range append(shared, file) {
+		p.Start(b)
+	}
+	for name, processes := range map[string][]*Process{
+		"file": {file}, "etcd": shared[:1], "etcd-3-processes": shared,
+	} {
+		clients := payClients{b, processes, accounts}
+		b.Run(name+"/balance", func(b *testing.B) { sendAll(b, b.N, clients.balance) })
+		b.Run(name+"/transfer", func(b *testing.B) { sendAll(b, b.N, clients.transfer) })
+	}
 }
 
 // The listings are in ten regions.

@@ -25,8 +25,8 @@ var services = []string{"auth", "chat", "geo", "logs", "pay", "search"}
 var binDir string
 
 func TestMain(m *testing.M) {
-	const settings = "ADMIN ADMIN_PASSWORD BACKUP DATA_DIR HOST NODE_ID PEERS PEER_SECRET " +
-		"LOG_LEVEL TRUSTED_PROXIES USER_HEADER"
+	const settings = "ADMIN ADMIN_PASSWORD BACKUP DATA_DIR ETCD ETCD_CA ETCD_CERT ETCD_KEY HOST " +
+		"NODE_ID PEERS PEER_SECRET LOG_LEVEL TRUSTED_PROXIES USER_HEADER"
 	for name := range strings.FieldsSeq(settings) {
 		os.Unsetenv(name) // A developer's exported BACKUP must not get the tests' records.
 	}

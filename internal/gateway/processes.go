@@ -72,9 +72,10 @@ func (g *Gateway) runService(ctx context.Context, binDir, name string, listening
 	dir := filepath.Join(g.DataDir, name)
 	awaitUnlock(dir)
 	cmd := exec.CommandContext(ctx, filepath.Join(binDir, name))
-	// HOST and PORT are for a service that ignores DONGNE_SOCKET.
+	// HOST and PORT are for a service that ignores DONGNE_SOCKET. With ETCD, the backup would lack
+	// pay's ledger.
 	cmd.Env = append(os.Environ(), "DONGNE_SOCKET="+filepath.Join(g.socketDir, name),
-		"HOST=127.0.0.1", "PORT=0", "USER_HEADER=", "PEERS=", "PEER_SECRET=",
+		"HOST=127.0.0.1", "PORT=0", "USER_HEADER=", "PEERS=", "PEER_SECRET=", "ETCD=",
 		"ADMIN="+g.Admin, "DATA_DIR="+dir, "DONGNE_WATCH_STDIN=1", "DONGNE_IGNORE_SIGNALS=1")
 	input, err := cmd.StdinPipe()
 	if err != nil {
