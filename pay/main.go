@@ -573,11 +573,18 @@ func runOnEtcd(ctx context.Context, getenv func(string) string, log *slog.Logger
 	if err := checkMoved(cmp.Or(getenv("DATA_DIR"), defaultDir)); err != nil {
 		return err
 	}
+	marks, err := etcd.count(ledgerMark.Key, slotKey(0))
+	if err != nil {
+		return err
+	}
+	if marks == 0 {
+		return errors.New(`etcd has no ledger; restore its snapshot, or run "pay init" once`)
+	}
 	access := serve.ReadAccess(getenv)
 	slots := &etcdLog{etcd: etcd, last: ledgerMark}
 	l := newLedger(slots, access.Admin)
-	if err := slots.load(l); err != nil {
-		return fmt.Errorf("cannot load the ledger from ETCD: %w", err)
+	if err := slots.readMany(0, l.applyNext); err != nil {
+		return err
 	}
 
 	ctx, stop := context.WithCancelCause(ctx)
@@ -639,7 +646,7 @@ func runInit(getenv func(string) string, log *slog.Logger) error {
 		}
 	}
 	noMoreSlots := pair{Key: slotKey(len(file.records))}
-	if err := checkCreated(etcd.create([]pair{ledgerMark}, noMoreSlots)); err != nil {
+	if err := etcd.create([]pair{ledgerMark}, noMoreSlots); err != nil {
 		return err
 	}
 	log.Info("the ledger is in etcd", "slots", len(file.records))
@@ -664,30 +671,24 @@ func copyToEtcd(file *fileLog, etcd *etcdClient) error {
 			"check ETCD, or restore a snapshot of etcd")
 	}
 	for batch := range slices.Chunk(wanted[:stored], maxTxnKeys) {
-		if err := checkCreated(etcd.create(nil, batch...)); err != nil {
+		if err := etcd.create(nil, batch...); err != nil { // This only compares.
 			return err
 		}
 	}
 	noMark := pair{Key: ledgerMark.Key} // Another "pay init" may be running.
 	for batch := range slices.Chunk(slots[min(stored, len(slots)):], maxTxnKeys) {
-		if err := checkCreated(etcd.create(batch, noMark)); err != nil {
+		if err := etcd.create(batch, noMark); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func checkCreated(created bool, err error) error {
-	if err == nil && !created {
-		return errOtherData
-	}
-	return err
-}
-
 const (
 	attemptTimeout = time.Second     // for one request to one member of etcd
 	retryTimeout   = 3 * time.Second // An election takes about 2 s with etcd's default settings.
-	maxRangeKeys   = 1000
+	pageSlots      = 250
+	pagesAhead     = 4
 	maxCountKeys   = 10_000
 	maxTxnKeys     = 50 // etcd allows 128 operations, and create needs two for each key.
 )
@@ -696,11 +697,11 @@ var (
 	// ledgerMark precedes slot 0. Without it, a wiped etcd would look like a new ledger.
 	ledgerMark = pair{slotKey(-1), []byte("dongne pay 1")}
 
-	errNoLedger  = errors.New(`etcd has no ledger; restore its snapshot, or run "pay init" once`)
 	errOtherData = errors.New("etcd already has a ledger or other data; check ETCD")
 	errUnusable  = errors.New("the ledger in etcd is unusable")
 )
 
+// slotKey pads the number, because etcd sorts keys as text.
 func slotKey(slot int) []byte { return fmt.Appendf(nil, "pay/%012d", slot) }
 
 func slotPair(rec *record) pair {
@@ -728,31 +729,66 @@ func (e *etcdLog) create(slot int, rec *record) (bool, error) {
 		time.Sleep(25 * time.Millisecond)
 	}
 	next := slotPair(rec)
-	created, err := e.etcd.create([]pair{next}, e.last)
-	if created {
-		e.last = next
-		e.written = slot
+	err := e.etcd.create([]pair{next}, e.last)
+	if errors.Is(err, errOtherData) {
+		return false, nil
 	}
-	return created, err
+	if err != nil {
+		return false, err
+	}
+	e.last = next
+	e.written = slot
+	return true, nil
 }
 
-func (e *etcdLog) read(_ int, visit func(*record) error) error {
+func (e *etcdLog) read(slot int, visit func(*record) error) error {
 	if err := e.etcd.lastError(); err != nil {
 		return err
 	}
-	for {
-		request := object{"key": e.last.Key, "range_end": []byte("pay0"), "limit": maxRangeKeys}
-		page, err := e.etcd.call("range", request) // "pay0" follows all keys that start with "pay/".
+	page, err := e.fetchPage(slot, math.MaxInt)
+	if err != nil {
+		return err
+	}
+	if err := e.visitPage(page, visit); err != nil || len(page) <= pageSlots {
+		return err
+	}
+	return e.readMany(slot+pageSlots, visit)
+}
+
+// readMany is like read, but fetches several pages at a time. Each range ends with its page, because
+// etcd walks through all keys of a range, despite a limit.
+func (e *etcdLog) readMany(slot int, visit func(*record) error) error {
+	var pending []func() ([]pair, error)
+	for ; ; slot += pageSlots {
+		for len(pending) < pagesAhead {
+			first := slot + len(pending)*pageSlots
+			fetch := sync.OnceValues(func() ([]pair, error) { return e.fetchPage(first, first+pageSlots) })
+			go fetch()
+			pending = append(pending, fetch)
+		}
+		page, err := pending[0]()
+		pending = pending[1:]
 		if err != nil {
 			return err
 		}
-		if err := e.visitPage(page.KVs, visit); err != nil || !page.More {
+		if len(page) <= pageSlots { // It may be older than the previous page, or end at a gap.
+			return e.read(slot, visit)
+		}
+		if err := e.visitPage(page, visit); err != nil {
 			return err
 		}
 	}
 }
 
-// visitPage calls visit for the records in a page, which must start with the last key seen.
+// fetchPage returns the key before the slot first, and at most pageSlots of the slots before end.
+func (e *etcdLog) fetchPage(first, end int) ([]pair, error) {
+	request := object{"key": slotKey(first - 1), "range_end": slotKey(end), "limit": 1 + pageSlots}
+	reply, err := e.etcd.call("range", request)
+	return reply.KVs, err
+}
+
+// visitPage calls visit for each record in a page. It fails with errUnusable unless the page
+// continues the records that this process has seen.
 func (e *etcdLog) visitPage(page []pair, visit func(*record) error) error {
 	if len(page) == 0 || !bytes.Equal(page[0].Value, e.last.Value) {
 		return fmt.Errorf("%w: the key %s is lost; restore a snapshot", errUnusable, e.last.Key)
@@ -770,34 +806,6 @@ func (e *etcdLog) visitPage(page []pair, visit func(*record) error) error {
 		e.last = p
 	}
 	return nil
-}
-
-// load fills an empty ledger faster than catchUp would. It fetches four pages at a time, and gives
-// each range a near end, because etcd walks through all keys of a range despite a limit.
-func (e *etcdLog) load(l *ledger) error {
-	marks, err := e.etcd.count(slotKey(-1), slotKey(0))
-	if marks == 0 {
-		return cmp.Or(err, errNoLedger)
-	}
-	var pages []func() (etcdReply, error)
-	for next := 0; ; pages = pages[1:] {
-		for ; len(pages) < 4; next += maxRangeKeys {
-			request := object{"key": slotKey(next - 1), "range_end": slotKey(next + maxRangeKeys)}
-			fetch := sync.OnceValues(func() (etcdReply, error) { return e.etcd.call("range", request) })
-			go fetch()
-			pages = append(pages, fetch)
-		}
-		page, err := pages[0]()
-		if err != nil {
-			return err
-		}
-		if err := e.visitPage(page.KVs, l.applyNext); err != nil {
-			return err
-		}
-		if len(page.KVs) <= maxRangeKeys {
-			return l.catchUp() // This fails if the page has ended at a gap.
-		}
-	}
 }
 
 // watch runs until ctx is canceled, or returns errUnusable. Each second, it reads the new slots, and
@@ -842,11 +850,10 @@ type pair struct {
 
 type etcdReply struct {
 	KVs       []pair `json:"kvs"`
-	More      bool   `json:"more"`
 	Count     int    `json:"count,string"`
 	Succeeded bool   `json:"succeeded"`
 	Responses []struct {
-		Txn *etcdReply `json:"response_txn"`
+		Txn etcdReply `json:"response_txn"`
 	} `json:"responses"`
 }
 
@@ -907,9 +914,9 @@ func (c *etcdClient) count(first, end []byte) (int, error) {
 	return reply.Count, err
 }
 
-// create writes pairs in one transaction, if their keys are absent and all conditions hold. It also
-// returns true if an earlier attempt has written them, whose reply was lost.
-func (c *etcdClient) create(pairs []pair, conditions ...pair) (bool, error) {
+// create writes pairs in one transaction, and fails with errOtherData if a key exists or a condition
+// is false. It also succeeds if an earlier attempt has written them, whose reply was lost.
+func (c *etcdClient) create(pairs []pair, conditions ...pair) error {
 	var before, puts []object
 	for _, p := range conditions {
 		before = append(before, comparison(p))
@@ -922,7 +929,11 @@ func (c *etcdClient) create(pairs []pair, conditions ...pair) (bool, error) {
 	}
 	checkAfter := []object{{"request_txn": object{"compare": after}}}
 	reply, err := c.call("txn", object{"compare": before, "success": puts, "failure": checkAfter})
-	return reply.Succeeded || (len(reply.Responses) == 1 && reply.Responses[0].Txn.Succeeded), err
+	wasWritten := len(reply.Responses) == 1 && reply.Responses[0].Txn.Succeeded
+	if err == nil && !reply.Succeeded && !wasWritten {
+		return errOtherData
+	}
+	return err
 }
 
 func comparison(p pair) object {
@@ -945,6 +956,7 @@ func (c *etcdClient) call(method string, request object) (etcdReply, error) {
 		}
 		c.current.CompareAndSwap(i, (i+1)%int64(len(c.urls)))
 		if time.Now().After(deadline) {
+			err = fmt.Errorf("cannot reach a quorum at the URLs in ETCD: %w", err)
 			c.failure.Store(&err)
 			return etcdReply{}, err
 		}

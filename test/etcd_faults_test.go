@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -233,6 +234,36 @@ func TestCutOffMemberCausesNoStaleRead(t *testing.T) {
 	c.cut.Clear()
 	awaitHealth(t, reader, 200)
 	wantShopBalance(t, reader, 1)
+}
+
+// Without a turn, the far process would lose every slot for as long as the near one is busy.
+func TestFarProcessIsNotStarved(t *testing.T) {
+	c := startCluster(t, 1)
+	near := startLedger(t, c)
+	far := c.newPay(1, intercept(t, c, func(w http.ResponseWriter, r *http.Request, etcd http.Handler) {
+		time.Sleep(10 * time.Millisecond)
+		etcd.ServeHTTP(w, r)
+	}))
+	far.Start(t)
+	const maxSlots = 20_000
+	var nearSlots atomic.Int64
+	working, stop := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer stop()
+	for range 16 {
+		clients.Go(func() {
+			for working.Err() == nil && nearSlots.Load() < maxSlots {
+				payKey(near.Client(t).As("admin"), nearSlots.Add(1)).Try("POST", "/transfers", oneWon)
+			}
+		})
+	}
+	for key := range 20 {
+		payKey(far.Client(t).As("admin"), -key).Post("/transfers", oneWon).Want(201)
+	}
+	if nearSlots.Load() >= maxSlots {
+		t.Errorf("20 transfers of the far process waited for %d of the near one", maxSlots)
+	}
 }
 
 // If each of these requests had its own timeout, the last one would wait for 15 minutes.

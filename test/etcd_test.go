@@ -3,6 +3,7 @@
 package test
 
 import (
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +11,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -197,7 +199,7 @@ func TestLostRepliesOfEtcd(t *testing.T) {
 	wantShopBalance(t, p, 121)
 }
 
-// A page has 1,000 slots.
+// The ledger ends with a full page, and the gap starts at the end of one.
 func TestLargeLedgerOnEtcd(t *testing.T) {
 	c := startCluster(t, 1)
 	p := c.newPay(0)
@@ -218,6 +220,34 @@ func TestLargeLedgerOnEtcd(t *testing.T) {
 
 	c.etcdctl("del", "pay/000000001999", "pay/000000004500")
 	wantExit(t, c.newPay(2).Run(t), "slot 1999 holds record 4500")
+}
+
+// At startup, etcd responds to the second page before the last slot of the first one is written.
+func TestStartDuringWrites(t *testing.T) {
+	c := startCluster(t, 1)
+	writer := c.newPay(0)
+	fillJournal(t, writer, 247)
+	writer.MustRun(t, "init")
+	writer.Start(t)
+	key := func(name string) string { return `"key":"` + base64.StdEncoding.EncodeToString([]byte(name)) }
+	written := make(chan bool)
+	write := sync.OnceFunc(func() {
+		payKey(writer.Client(t).As("admin"), "new").Try("POST", "/transfers", oneWon)
+		close(written)
+	})
+	p := c.newPay(1, intercept(t, c, func(w http.ResponseWriter, r *http.Request, etcd http.Handler) {
+		request, _ := httputil.DumpRequest(r, true)
+		isPage := strings.Contains(string(request), `"limit"`)
+		if isPage && strings.Contains(string(request), key("pay/-00000000001")) {
+			<-written
+		}
+		etcd.ServeHTTP(w, r)
+		if strings.Contains(string(request), key("pay/000000000249")) {
+			write()
+		}
+	}))
+	p.Start(t)
+	wantShopBalance(t, p, 248)
 }
 
 func TestPayStopsIfEtcdLosesSlots(t *testing.T) {
@@ -323,7 +353,7 @@ func TestPayOnEtcdWithTLS(t *testing.T) {
 	wantShopBalance(t, startLedger(t, c, ca, cert, key), 0)
 
 	wantExit(t, c.newPay(0, cert, key, "ETCD_CA="+path("stranger.pem")).Run(t), "unknown authority")
-	wantExit(t, c.newPay(0, ca).Run(t), "cannot load the ledger")
+	wantExit(t, c.newPay(0, ca).Run(t), "cannot reach a quorum")
 	wantExit(t, c.newPay(0, ca, "ETCD=http://127.0.0.1:0").Run(t), "must start with https")
 }
 
