@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -33,6 +34,7 @@ const (
 	withTransfers = "602b2be3" // added a sale's transfers, and follows auth's record of the administrator
 	withQueue     = "c8722a4f" // added the queue of audit lines, and follows the saved indexes of logs
 	withSwitches  = "a35f3dc5" // added the journal of the kill switches
+	withEtcd      = "adaa3ae3" // added pay's keys in etcd, and the last line of a moved journal
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
@@ -174,6 +176,31 @@ func TestPayStored(t *testing.T) {
 	p.Client(t).As("minji").Post("/transfers", transfer, "Idempotency-Key", "rest").
 		Want(201).WantText(`"id":"tr_6"`)
 	restart(t, p).As("junho").Get("/accounts/shop").WantText(`"amount":"10000"`)
+}
+
+// The ledger of TestPayStored was moved to etcd, and got that test's transfer there. The file
+// etcd.txt has each key and its value on two lines.
+func TestPayStoredInEtcd(t *testing.T) {
+	dir := unpackStored(t, "pay", withEtcd)
+	onFile := &Process{Binary: program(t, "pay"), Env: []string{"DATA_DIR=" + dir}}
+	wantExit(t, onFile.Run(t), "set ETCD")
+	for _, name := range []string{"etcd", "etcdctl"} {
+		if _, err := exec.LookPath(name); err != nil {
+			return // Only ".ci/run system" installs them.
+		}
+	}
+
+	c := startCluster(t, 1)
+	lines := strings.Split(strings.TrimSpace(ownedModule{t, dir}.read("etcd.txt")), "\n")
+	for pair := range slices.Chunk(lines, 2) {
+		c.etcdctl("put", pair[0], pair[1])
+	}
+	p := c.newPay(0, "DATA_DIR="+dir)
+	p.Start(t)
+	minji := payKey(p.Client(t).As("minji"), "rest")
+	minji.Post("/transfers", payBody("acct_minji:KRW", "shop", 7000)).
+		Want(201).WantText(`"id":"tr_6"`).WantHeader("Idempotency-Replayed", "true")
+	p.Client(t).As("junho").Get("/accounts/shop").WantText(`"amount":"10000"`)
 }
 
 // The journal has a replaced listing, a deleted one, one without a price, and one that is free.
