@@ -762,7 +762,9 @@ func (e *etcdLog) readMany(slot int, visit func(*record) error) error {
 	for ; ; slot += pageSlots {
 		for len(pending) < pagesAhead {
 			first := slot + len(pending)*pageSlots
-			fetch := sync.OnceValues(func() ([]pair, error) { return e.fetchPage(first, first+pageSlots) })
+			fetch := sync.OnceValues(func() ([]pair, error) {
+				return e.fetchPage(first, first+pageSlots)
+			})
 			go fetch()
 			pending = append(pending, fetch)
 		}

@@ -112,7 +112,8 @@ func startCluster(t testing.TB, size int, flags ...string) *cluster {
 	}
 	for i, member := range c.members {
 		member.Args = append([]string{
-			fmt.Sprint("--name=m", i), "--data-dir=data", "--initial-cluster=" + strings.Join(initial, ","),
+			fmt.Sprint("--name=m", i), "--data-dir=data",
+			"--initial-cluster=" + strings.Join(initial, ","),
 			"--listen-peer-urls=unix://peer:0", "--initial-advertise-peer-urls=" + c.peerURLs[i],
 			"--listen-client-urls=" + clientURL, "--advertise-client-urls=" + clientURL,
 		}, flags...)

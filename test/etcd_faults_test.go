@@ -104,7 +104,9 @@ func (m *market) awaitProgress(processes ...int) {
 	m.t.Helper()
 	for _, i := range processes {
 		goal := m.paid[i].Load() + 20
-		eventually(m.t, fmt.Sprint("process ", i, " pays"), func() bool { return m.paid[i].Load() >= goal })
+		eventually(m.t, fmt.Sprint("process ", i, " pays"), func() bool {
+			return m.paid[i].Load() >= goal
+		})
 	}
 }
 

@@ -277,13 +277,14 @@ func TestPayDoesNotBuildOnAnotherLedger(t *testing.T) {
 	p := c.newPay(0)
 	fillJournal(t, p, 3)
 	p.MustRun(t, "init")
-	p.Env = append(p.Env, intercept(t, c, func(w http.ResponseWriter, r *http.Request, etcd http.Handler) {
+	setting := intercept(t, c, func(w http.ResponseWriter, r *http.Request, etcd http.Handler) {
 		if strings.HasSuffix(r.URL.Path, "/txn") {
 			arrived <- true
 			<-changed
 		}
 		etcd.ServeHTTP(w, r)
-	}))
+	})
+	p.Env = append(p.Env, setting)
 	p.Start(t)
 	go payKey(p.Client(t).As("admin"), "new").Try("POST", "/transfers", oneWon)
 	receive(t, "the write", arrived)
