@@ -578,7 +578,7 @@ func runOnEtcd(ctx context.Context, getenv func(string) string, log *slog.Logger
 		return err
 	}
 	if marks == 0 {
-		return errors.New(`etcd has no ledger; restore its snapshot, or run "pay init" once`)
+		return errors.New(`etcd has no ledger; check ETCD, restore a snapshot, or finish "pay init"`)
 	}
 	access := serve.ReadAccess(getenv)
 	slots := &etcdLog{etcd: etcd, last: ledgerMark}
@@ -649,7 +649,7 @@ func runInit(getenv func(string) string, log *slog.Logger) error {
 	if err := etcd.create([]pair{ledgerMark}, noMoreSlots); err != nil {
 		return err
 	}
-	log.Info("the ledger is in etcd", "slots", len(file.records))
+	log.Info("the ledger is in etcd", "copied_records", len(file.records), "from", dir.Path)
 	return nil
 }
 
@@ -691,13 +691,15 @@ const (
 	pagesAhead     = 4
 	maxCountKeys   = 10_000
 	maxTxnKeys     = 50 // etcd allows 128 operations, and create needs two for each key.
+
+	lossAdvice = "find out if etcd was wiped or restored, or if ETCD names several clusters"
 )
 
 var (
 	// ledgerMark precedes slot 0. Without it, a wiped etcd would look like a new ledger.
 	ledgerMark = pair{slotKey(-1), []byte("dongne pay 1")}
 
-	errOtherData = errors.New("etcd already has a ledger or other data; check ETCD")
+	errOtherData = errors.New("etcd has a ledger or other data; start pay, or use an empty etcd")
 	errUnusable  = errors.New("the ledger in etcd is unusable")
 )
 
@@ -793,7 +795,7 @@ func (e *etcdLog) fetchPage(first, end int) ([]pair, error) {
 // continues the records that this process has seen.
 func (e *etcdLog) visitPage(page []pair, visit func(*record) error) error {
 	if len(page) == 0 || !bytes.Equal(page[0].Value, e.last.Value) {
-		return fmt.Errorf("%w: the key %s is lost; restore a snapshot", errUnusable, e.last.Key)
+		return fmt.Errorf("%w: it has lost %s; %s", errUnusable, e.last.Key, lossAdvice)
 	}
 	asInJournal := jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
 	for _, p := range page[1:] {
@@ -824,7 +826,7 @@ func (e *etcdLog) watch(ctx context.Context, l *ledger) error {
 		end := min(first+maxCountKeys, seen)
 		stored, err := e.etcd.count(slotKey(first), slotKey(end))
 		if err == nil && stored < end-first {
-			return fmt.Errorf("%w: a slot before %d is lost; restore a snapshot", errUnusable, end)
+			return fmt.Errorf("%w: it has lost a slot before %d; %s", errUnusable, end, lossAdvice)
 		}
 		first = end
 		if first == seen {
@@ -874,14 +876,14 @@ func newEtcdClient(getenv func(string) string) (*etcdClient, error) {
 	if cert, key := getenv("ETCD_CERT"), getenv("ETCD_KEY"); cert != "" || key != "" {
 		certificate, err := tls.LoadX509KeyPair(cert, key)
 		if err != nil {
-			return nil, fmt.Errorf("ETCD_CERT and ETCD_KEY must both name PEM files: %w", err)
+			return nil, fmt.Errorf("cannot use ETCD_CERT=%q with ETCD_KEY=%q: %w", cert, key, err)
 		}
 		config.Certificates = []tls.Certificate{certificate}
 	}
 
 	var urls []string
-	for entry := range strings.SplitSeq(getenv("ETCD"), ",") {
-		base, err := url.Parse(strings.TrimSpace(entry))
+	for entry := range strings.FieldsSeq(strings.ReplaceAll(getenv("ETCD"), ",", " ")) {
+		base, err := url.Parse(entry)
 		if err != nil || base.Host == "" || (base.Scheme != "http" && base.Scheme != "https") {
 			return nil, fmt.Errorf("ETCD: %q must have the form http://127.0.0.1:2379", entry)
 		}
@@ -889,6 +891,9 @@ func newEtcdClient(getenv func(string) string) (*etcdClient, error) {
 			return nil, fmt.Errorf("ETCD: %q must start with https, to use your certificates", entry)
 		}
 		urls = append(urls, base.JoinPath("v3/kv/").String())
+	}
+	if urls == nil {
+		return nil, errors.New("set ETCD to the URLs of etcd's members, separated by commas")
 	}
 	transport := &http.Transport{TLSClientConfig: &config}
 	client := &http.Client{Transport: transport, Timeout: attemptTimeout}
@@ -958,7 +963,7 @@ func (c *etcdClient) call(method string, request object) (etcdReply, error) {
 		}
 		c.current.CompareAndSwap(i, (i+1)%int64(len(c.urls)))
 		if time.Now().After(deadline) {
-			err = fmt.Errorf("cannot reach a quorum at the URLs in ETCD: %w", err)
+			err = fmt.Errorf("etcd has no quorum, or ETCD, ETCD_CA or ETCD_CERT is wrong: %w", err)
 			c.failure.Store(&err)
 			return etcdReply{}, err
 		}

@@ -672,10 +672,10 @@ func TestEtcdSettings(t *testing.T) {
 	const etcd = "ETCD=https://127.0.0.1:0"
 	for want, env := range map[string][]string{
 		`ETCD: "localhost:2379" must have the form`: {"ETCD=localhost:2379"},
-		`ETCD: "" must have the form`:               {etcd + ","},
+		"set ETCD to the URLs":                      {"ETCD=,"},
 		"ETCD_CA: open missing":                     {etcd, "ETCD_CA=missing"},
 		"ETCD_CA: text has no certificate":          {etcd, "ETCD_CA=text"},
-		"ETCD_CERT and ETCD_KEY must both":          {etcd, "ETCD_KEY=text"},
+		`cannot use ETCD_CERT="" with ETCD_KEY`:     {etcd, "ETCD_KEY=text"},
 	} {
 		checkStartFails(t, want, env...)
 	}
@@ -700,7 +700,7 @@ func (silentEtcd) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func TestOnlyOneRequestWaitsForEtcd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		etcd, err := newEtcdClient(settings("admin", "ETCD=http://a, http://b, http://c"))
+		etcd, err := newEtcdClient(settings("admin", "ETCD=http://a, http://b/ http://c,"))
 		must(t, err)
 		etcd.http.Transport = silentEtcd{}
 		l := newLedger(&etcdLog{etcd: etcd, last: ledgerMark}, "admin")

@@ -219,7 +219,11 @@ func TestLargeLedgerOnEtcd(t *testing.T) {
 	wantShopBalance(t, p, 6098)
 
 	c.etcdctl("del", "pay/000000001999", "pay/000000004500")
-	wantExit(t, c.newPay(2).Run(t), "slot 1999 holds record 4500")
+	got := c.newPay(2).Run(t)
+	wantExit(t, got, "slot 1999 holds record 4500")
+	if strings.Contains(got.Stdout, "listening") {
+		t.Error("pay has served the slots before a gap")
+	}
 }
 
 // At startup, etcd responds to the second page before the last slot of the first one is written.
@@ -354,7 +358,7 @@ func TestPayOnEtcdWithTLS(t *testing.T) {
 	wantShopBalance(t, startLedger(t, c, ca, cert, key), 0)
 
 	wantExit(t, c.newPay(0, cert, key, "ETCD_CA="+path("stranger.pem")).Run(t), "unknown authority")
-	wantExit(t, c.newPay(0, ca).Run(t), "cannot reach a quorum")
+	wantExit(t, c.newPay(0, ca).Run(t), "ETCD_CERT is wrong")
 	wantExit(t, c.newPay(0, ca, "ETCD=http://127.0.0.1:0").Run(t), "must start with https")
 }
 
@@ -384,8 +388,10 @@ func TestEtcdInManual(t *testing.T) {
 		`+find("```sh\n(go build.*?)```")+balance+` >../on-etcd
 		curl -s localhost:8085/health
 		for pid in $(jobs -p | tail -n 2); do kill $pid; wait $pid; done
-		`+find("```sh\n(mkdir.*?)```")+`
-		ETCD= DATA_DIR=data/back PORT=9085 ../bin/pay &
+		`+find("```sh\n(export ETCDCTL.*?)```")+find("```sh\n(mkdir.*?)```")+`
+		test -z "$ETCD"
+		cp "$DATA_DIR/journal" ../returned
+		PORT=9085 ../bin/pay &
 		`+balance+` >../on-file`)
 	m.do("unshare --net bash -e script")
 	for _, name := range []string{"on-etcd", "on-file"} {
@@ -393,7 +399,7 @@ func TestEtcdInManual(t *testing.T) {
 			t.Errorf("the account %s is %s, want the deposit", name, got)
 		}
 	}
-	old, back := m.read("pay/data/pay/journal"), m.read("pay/data/back/journal")
+	old, back := m.read("pay/data/pay/journal"), m.read("returned")
 	if !strings.HasPrefix(old, back) {
 		t.Errorf("the new journal is\n%s\nwant the records of the old one:\n%s", back, old)
 	}
