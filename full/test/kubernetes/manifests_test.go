@@ -68,9 +68,7 @@ func TestEtcd(t *testing.T) {
 		c.Cleanup(func() { store.Close() })
 		c.expose("etcd", 2379, store.Endpoints()[0])
 
-		// Up to 0.16.0, this module was the repository's top directory.
-		const extract = "cd %s/.. && (git archive %s:full deploy/kubernetes || " +
-			"git archive %[2]s deploy/kubernetes) | tar -xC %s"
+		const extract = "cd %s/.. && git archive %s:full deploy/kubernetes | tar -xC %s"
 		shell(c.T, fmt.Sprintf(extract, moduleDir, testrelease.Last(c, moduleDir).Commit, stateDir))
 		released := strings.Replace(c.kustomization("etcd"), "dongne/full/deploy", "../deploy", 1)
 		c.apply(released)

@@ -53,12 +53,9 @@ func buildReleasedService(
 	return binary, tool
 }
 
-// The service that the last release generated passes its own tests with today's packages, after the
-// changelog's step.
+// The service that the last release generated passes its own tests with today's packages.
 func TestReleasedTemplate(t *testing.T) {
 	_, tool := buildReleasedService(t, testrelease.Last(t, "."))
-	file := filepath.Join(tool.Dir, "reviews/main_test.go")
-	saveSource(t, file, strings.ReplaceAll(readFile(t, file), " serve.Env(", " servetest.Env("))
 	tool.MustRun(t, "test", "./reviews")
 }
 
