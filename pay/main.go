@@ -687,7 +687,7 @@ func copyToEtcd(file *fileLog, etcd *etcdClient) error {
 const (
 	attemptTimeout = time.Second     // for one request to one member of etcd
 	retryTimeout   = 3 * time.Second // An election takes about 2 s with etcd's default settings.
-	pageSlots      = 250
+	pageSlots      = 1000
 	pagesAhead     = 4
 	maxCountKeys   = 10_000
 	maxTxnKeys     = 50 // etcd allows 128 operations, and create needs two for each key.

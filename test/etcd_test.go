@@ -230,7 +230,7 @@ func TestLargeLedgerOnEtcd(t *testing.T) {
 func TestStartDuringWrites(t *testing.T) {
 	c := startCluster(t, 1)
 	writer := c.newPay(0)
-	fillJournal(t, writer, 247)
+	fillJournal(t, writer, 997)
 	writer.MustRun(t, "init")
 	writer.Start(t)
 	key := func(name string) string { return `"key":"` + base64.StdEncoding.EncodeToString([]byte(name)) }
@@ -246,12 +246,12 @@ func TestStartDuringWrites(t *testing.T) {
 			<-written
 		}
 		etcd.ServeHTTP(w, r)
-		if strings.Contains(string(request), key("pay/000000000249")) {
+		if strings.Contains(string(request), key("pay/000000000999")) {
 			write()
 		}
 	}))
 	p.Start(t)
-	wantShopBalance(t, p, 248)
+	wantShopBalance(t, p, 998)
 }
 
 func TestPayStopsIfEtcdLosesSlots(t *testing.T) {
