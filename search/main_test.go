@@ -119,6 +119,38 @@ func TestWordIsFoundByItsBeginning(t *testing.T) {
 	}
 }
 
+// Random inputs have found these cases. The IDs of replaced listings repeat.
+func TestOverlappingWordsAndReplacedListings(t *testing.T) {
+	for name, test := range map[string]struct{ listings, query, want string }{
+		"one letter is no beginning":     {"1:a 2:aa", "a aa", ""},
+		"a replaced listing counts once": {"1:a 2:a 1:a", "a", "1 2"},
+		"an exact word comes first":      {"1:aa 2:aaa 1:aa 3:a", "aa", "1 2"},
+		"a repeated bigram":              {"1:자자자자자자", "자자", "1"},
+	} {
+		x := newIndex()
+		for listing := range strings.FieldsSeq(test.listings) {
+			id, title, _ := strings.Cut(listing, ":")
+			x.apply(change{ID: id, Document: &document{ID: id, Title: title}})
+		}
+		phrases, err := parseQuery(test.query)
+		must(t, err)
+		var ids []string
+		for _, h := range x.search(nil, query{phrases: phrases}, 10) {
+			ids = append(ids, h.Document.ID)
+		}
+		if got := strings.Join(ids, " "); got != test.want {
+			t.Errorf("%s: %q finds %q, want %q", name, test.query, got, test.want)
+		}
+
+		for id := range x.listings {
+			x.apply(change{ID: id})
+		}
+		if x.totalLength != 0 {
+			t.Errorf("%s: the index without listings has the length %d, want 0", name, x.totalLength)
+		}
+	}
+}
+
 // With fewer keys, a search would still be correct, but would read more listings.
 func TestKeys(t *testing.T) {
 	got := keysOf(termsOf(searchable("Bookcase box a 270 자전거"), false), "anna")
