@@ -658,7 +658,7 @@ func TestCrashDuringReset(t *testing.T) {
 	reset(s, "anna", code, newPassword).want(t, 204)
 }
 
-// The gateway uses a verdict until X-Auth-Valid's time, or until its count changes.
+// The gateway uses a cached token until X-Auth-Valid's time, or until its count changes.
 func TestRevocationsAreCounted(t *testing.T) {
 	for name, test := range map[string]struct {
 		act       func(t *testing.T, s testService, anna response)
@@ -697,13 +697,13 @@ func TestRevocationsAreCounted(t *testing.T) {
 			count := map[bool]int{true: 1}[test.isCounted]
 			want := fmt.Sprintf("X-Auth-Valid:[%d %d]", time.Now().Add(accessLife).Unix(), count)
 			if got := send(s, "GET /authz/auth-request", admin, ""); !strings.Contains(got.text, want) {
-				t.Errorf("after %s, the verdict is %s, want %s", name, got.text, want)
+				t.Errorf("after %s, X-Auth-Valid is %s, want %s", name, got.text, want)
 			}
 		})
 	}
 }
 
-func TestVerdictEndsWithItsSession(t *testing.T) {
+func TestCachingEndsWithTheSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, t.TempDir())
 		anna := logIn(t, s)
@@ -714,7 +714,7 @@ func TestVerdictEndsWithItsSession(t *testing.T) {
 		retried := refreshWith(s, anna).want(t, 200) // A retry does not extend the session.
 		got := send(s, "GET /authz/auth-request", retried.Access, "")
 		if !strings.Contains(got.text, want) {
-			t.Errorf("the verdict is %s, want %s", got.text, want)
+			t.Errorf("X-Auth-Valid is %s, want %s", got.text, want)
 		}
 	})
 }

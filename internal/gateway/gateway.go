@@ -64,7 +64,7 @@ type Gateway struct {
 	buffers  bufferPool
 	slots    sync.Map // by slotKey: a channel with one element for each open request
 	throttle throttle
-	verdicts verdicts
+	tokens   tokenCache
 	audit    auditQueue
 	switches switches
 	hung     sync.Map // has the names of the services that hang; see markHung

@@ -108,11 +108,11 @@ func (g *Gateway) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
 	}
 }
 
-// authenticate returns the user of the request's token. Unless it remembers a verdict, it sends only
+// authenticate returns the user of the request's token. Unless the token is cached, it sends only
 // that token to auth. If auth rejects it, response gets auth's challenge.
 func (g *Gateway) authenticate(response http.Header, r *http.Request) (user string, err error) {
 	hash := sha256.Sum256([]byte(r.Header.Get("Authorization")))
-	if user := g.verdicts.find(hash); user != "" {
+	if user := g.tokens.find(hash); user != "" {
 		return user, nil
 	}
 	started := time.Now()
@@ -122,7 +122,7 @@ func (g *Gateway) authenticate(response http.Header, r *http.Request) (user stri
 		response["Www-Authenticate"] = header["Www-Authenticate"]
 		return "", err
 	}
-	g.verdicts.add(hash, header, started)
+	g.tokens.add(hash, header, started)
 	return header.Get("X-Auth-Request-User"), nil
 }
 

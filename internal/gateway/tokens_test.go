@@ -58,34 +58,34 @@ func (a *countingAuth) setDelay(delay time.Duration) {
 	a.delay = delay
 }
 
-type verdictTest struct {
+type cacheTest struct {
 	*testing.T
 	g    *Gateway
 	auth *countingAuth
 }
 
-func runVerdictTest(t *testing.T, test func(verdictTest)) {
+func runCacheTest(t *testing.T, test func(cacheTest)) {
 	synctest.Test(t, func(t *testing.T) {
 		g, auth := newTestGateway(t), &countingAuth{revoked: map[string]bool{}}
 		g.addrs = map[string]string{"auth": "auth", "chat": "chat"}
 		g.transport.RegisterProtocol("http", auth)
-		test(verdictTest{t, g, auth})
+		test(cacheTest{t, g, auth})
 	})
 }
 
-func (t verdictTest) isValid(user string) bool {
+func (t cacheTest) isValid(user string) bool {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("Authorization", user)
 	got, err := t.g.authenticate(http.Header{}, r)
 	return err == nil && got == user
 }
 
-func (t verdictTest) post(service, path, user string) {
+func (t cacheTest) post(service, path, user string) {
 	t.g.Call(t.Context(), service, "POST "+path, http.Header{"Authorization": {user}}, "", nil)
 	time.Sleep(time.Millisecond)
 }
 
-func (t verdictTest) want(user string, wantValid bool, wantLookups int) {
+func (t cacheTest) want(user string, wantValid bool, wantLookups int) {
 	t.Helper()
 	before := t.auth.lookups
 	if got := t.isValid(user); got != wantValid || t.auth.lookups-before != wantLookups {
@@ -94,8 +94,8 @@ func (t verdictTest) want(user string, wantValid bool, wantLookups int) {
 	}
 }
 
-func TestVerdictsAreRemembered(t *testing.T) {
-	runVerdictTest(t, func(t verdictTest) {
+func TestTokensAreCached(t *testing.T) {
+	runCacheTest(t, func(t cacheTest) {
 		t.want("anna", true, 1)
 		t.want("bo", true, 1)
 		t.post("chat", "/rooms", "anna")
@@ -121,7 +121,7 @@ func TestVerdictsAreRemembered(t *testing.T) {
 // Auth accepts the token, but its response arrives only after the logout has been acknowledged.
 func TestRevocationOvertakesALookup(t *testing.T) {
 	for _, hasNewerLookup := range []bool{false, true} {
-		runVerdictTest(t, func(t verdictTest) {
+		runCacheTest(t, func(t cacheTest) {
 			t.auth.setDelay(time.Second)
 			go t.isValid("anna")
 			time.Sleep(time.Second / 2)
@@ -137,12 +137,12 @@ func TestRevocationOvertakesALookup(t *testing.T) {
 }
 
 func TestRevocationWithoutAResponse(t *testing.T) {
-	runVerdictTest(t, func(t verdictTest) {
+	runCacheTest(t, func(t cacheTest) {
 		t.want("anna", true, 1)
 		t.auth.delay, t.auth.isLost = 30*time.Second, true
 		t.post("auth", "/logout", "anna")
 		t.auth.setDelay(0)
-		t.post("auth", "/login", "bo") // This must not shorten the doubt.
+		t.post("auth", "/login", "bo") // This must not shorten the suspension.
 		t.want("anna", true, 1)
 		time.Sleep(31 * time.Second)
 		t.want("anna", false, 1)
@@ -153,14 +153,14 @@ func TestRevocationWithoutAResponse(t *testing.T) {
 	})
 }
 
-func TestVerdictsAreBounded(t *testing.T) {
-	var v verdicts
+func TestCacheIsBounded(t *testing.T) {
+	var cache tokenCache
 	header := http.Header{"X-Auth-Request-User": {"anna"}, "X-Auth-Valid": {"99999999999 0"}}
-	for i := range 2*maxVerdicts + 1 {
+	for i := range 2*maxCachedTokens + 1 {
 		token := sha256.Sum256(fmt.Append(nil, i))
-		v.add(token, header, time.Now())
-		if got := v.find(token); got != "anna" || len(v.byToken) > maxVerdicts {
-			t.Fatalf("with %d verdicts, find() = %q, want anna", len(v.byToken), got)
+		cache.add(token, header, time.Now())
+		if got := cache.find(token); got != "anna" || len(cache.byToken) > maxCachedTokens {
+			t.Fatalf("with %d entries, find() = %q, want anna", len(cache.byToken), got)
 		}
 	}
 }
