@@ -20,6 +20,7 @@ import (
 	"slices"
 	"syscall"
 
+	"dongne/internal/backup"
 	"dongne/internal/gateway"
 	"dongne/internal/journal"
 	"dongne/internal/serve"
@@ -102,7 +103,7 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 		return err
 	}
 	if flags.restoreFrom != nil {
-		return gateway.Restore(*flags.restoreFrom, config.DataDir, out)
+		return backup.Restore(*flags.restoreFrom, config.DataDir, out)
 	}
 
 	addr := serve.Addr(getenv, defaultPort)

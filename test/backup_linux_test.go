@@ -22,7 +22,7 @@ import (
 // moments are in the middle of a sale.
 func withFastBackup(t *testing.T) string {
 	m := newOwnedModule(t)
-	m.edit("internal/gateway/backup.go", sourceEdit{"= time.Second", "= time.Millisecond"})
+	m.edit("internal/backup/backup.go", sourceEdit{"= time.Second", "= time.Millisecond"})
 	m.run("go build -o bin/ ./...", 0, "")
 	return filepath.Join(m.dir, "bin", "dongne")
 }
@@ -236,7 +236,7 @@ func TestFirstShopBackupNeedsLittleMemory(t *testing.T) {
 func TestShopStopsWhileItsBackupHangs(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
-	m.edit("internal/gateway/backup.go", sourceEdit{"= 30 * time.Second", "= 5 * time.Second"})
+	m.edit("internal/backup/backup.go", sourceEdit{"= 30 * time.Second", "= 5 * time.Second"})
 	m.run("go build -o bin/ ./...", 0, "")
 	s := deployShop(t)
 	s.trade()

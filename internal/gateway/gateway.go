@@ -23,12 +23,12 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"regexp"
 	"sync"
 	"time"
 
+	"dongne/internal/backup"
 	"dongne/internal/journal"
 	"dongne/internal/serve"
 )
@@ -59,7 +59,7 @@ type Gateway struct {
 	// would fail at the services' locks.
 	Journals *journal.Dir
 
-	backup   *backup // nil without BACKUP
+	backup   *backup.File // nil without BACKUP
 	proxies  []netip.Prefix
 	buffers  bufferPool
 	slots    sync.Map // by slotKey: a channel with one element for each open request
@@ -88,8 +88,8 @@ func New(config Config) (*Gateway, error) {
 	if err != nil {
 		return nil, fmt.Errorf("TRUSTED_PROXIES: %w", err)
 	}
-	if _, err := os.Stat(filepath.Join(config.DataDir, restoringFile)); err == nil {
-		return nil, fmt.Errorf("the restore into %s is incomplete; run -restore again", config.DataDir)
+	if err := backup.CheckRestored(config.DataDir); err != nil {
+		return nil, err
 	}
 
 	log, err := serve.NewLog(config.Out, config.LogLevel)
@@ -107,7 +107,7 @@ func New(config Config) (*Gateway, error) {
 	}
 	g.setUpClient()
 	if config.Backup != "" {
-		g.backup, err = openBackup(config.Backup, config.DataDir)
+		g.backup, err = backup.Open(config.Backup, config.DataDir)
 		if err != nil {
 			return nil, fmt.Errorf("BACKUP=%s: %w", config.Backup, err)
 		}
@@ -118,7 +118,7 @@ func New(config Config) (*Gateway, error) {
 // IsReserved reports whether a service or the backup uses this name in DataDir.
 func (g *Gateway) IsReserved(name string) bool {
 	_, isService := g.Services[name]
-	return isService || name == idFile || name == restoringFile
+	return isService || backup.IsReserved(name)
 }
 
 // Run starts the services, lets addRoutes add the product, and handles requests until ctx is
@@ -139,9 +139,9 @@ func (g *Gateway) Run(
 		if g.backup == nil {
 			return g.serve(listener, mux)
 		}
-		return g.backup.follow(func() error { return g.serve(listener, mux) }, g.stop)
+		return g.backup.Follow(func() error { return g.serve(listener, mux) }, g.stop)
 	})
-	if ctx.Err() != nil && !errors.Is(err, errBackup) {
+	if ctx.Err() != nil && !errors.Is(err, backup.ErrUpdate) {
 		err = nil // A signal is no failure, even if it has interrupted the start.
 	}
 	return cmp.Or(g.Journals.Err(), err)

@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -234,4 +236,18 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func wantError(t *testing.T, err error, pattern string) {
+	t.Helper()
+	if err == nil || !regexp.MustCompile("(?s)"+pattern).MatchString(err.Error()) {
+		t.Errorf("the error is %v, want a match of %s", err, pattern)
+	}
+}
+
+func TestIncompleteRestoreStopsTheStart(t *testing.T) {
+	dir := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(dir, "restoring"), nil, 0o600))
+	_, err := New(Config{DataDir: dir, Admin: "admin"})
+	wantError(t, err, "run -restore again")
 }

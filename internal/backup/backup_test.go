@@ -1,4 +1,4 @@
-package gateway
+package backup
 
 import (
 	"bytes"
@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -49,9 +48,9 @@ func (s *site) add(names ...string) {
 	}
 }
 
-func (s *site) start() *backup {
+func (s *site) start() *File {
 	s.Helper()
-	b, err := openBackup(s.backup, s.data)
+	b, err := Open(s.backup, s.data)
 	must(s.T, err)
 	must(s.T, b.begin())
 	return b
@@ -101,13 +100,6 @@ func (s *site) wantRestore() {
 	got, want := readFiles(s.T, dir, "*/*", idFile), readFiles(s.T, s.data, "*/journal")
 	if !maps.Equal(got, want) {
 		s.Errorf("restore wrote %q, want %q", got, want)
-	}
-}
-
-func wantError(t *testing.T, err error, pattern string) {
-	t.Helper()
-	if err == nil || !regexp.MustCompile("(?s)"+pattern).MatchString(err.Error()) {
-		t.Errorf("the error is %v, want a match of %s", err, pattern)
 	}
 }
 
@@ -242,7 +234,7 @@ func TestFailedStartChangesNothing(t *testing.T) {
 			root := filepath.Dir(s.data) // of all temporary directories
 			c.fault(s)
 			before := readFiles(t, root, "*", "*/*", "*/*/*")
-			_, err := New(Config{DataDir: s.data, Backup: s.backup, Admin: "admin"})
+			_, err := Open(s.backup, s.data)
 			wantError(t, err, c.want)
 			if after := readFiles(t, root, "*", "*/*", "*/*/*"); !maps.Equal(after, before) {
 				t.Errorf("the start changed the files from %q to %q", before, after)
@@ -329,11 +321,11 @@ func TestBackupReportsReadErrors(t *testing.T) {
 	must(t, os.Remove(id))
 	must(t, os.Mkdir(id, 0o700))
 	wantError(t, b.update(false), "^read .*"+idFile)
-	_, err := openBackup(s.backup, s.data)
+	_, err := Open(s.backup, s.data)
 	wantError(t, err, "^read .*"+idFile)
 
 	b.dataDir = s.backup // It is not a directory.
-	if sizes, err := b.journalSizes(); err == nil && runtime.GOOS != "windows" {
+	if sizes, err := b.journalSizes(); err == nil {
 		t.Errorf("journalSizes() = %v, want an error", sizes)
 	}
 }
@@ -342,12 +334,12 @@ func TestBackupFollowsEachSecondAndAtTheStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		s.add("auth")
-		b, err := openBackup(s.backup, s.data)
+		b, err := Open(s.backup, s.data)
 		must(t, err)
 		serve := func() error {
 			s.wantRestore()
 			s.add("pay")
-			time.Sleep(backupInterval + 1)
+			time.Sleep(updateInterval + 1)
 			s.wantRestore()
 			size := journal.FileSize(s.backup)
 			time.Sleep(time.Minute)
@@ -357,8 +349,8 @@ func TestBackupFollowsEachSecondAndAtTheStop(t *testing.T) {
 			s.add("shop")
 			return context.Canceled
 		}
-		if err := b.follow(serve, nil); err != context.Canceled {
-			t.Errorf("follow() = %v, want the result of serve", err)
+		if err := b.Follow(serve, nil); err != context.Canceled {
+			t.Errorf("Follow() = %v, want the result of serve", err)
 		}
 		s.wantRestore()
 	})
@@ -380,11 +372,11 @@ func TestGatewayStopsIfItCannotKeepTheBackup(t *testing.T) {
 		for _, isStopping := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				b, err := openBackup(s.backup, s.data)
+				b, err := Open(s.backup, s.data)
 				must(t, err)
 				ctx, stop := context.WithCancelCause(t.Context())
 				var before []byte
-				err = b.follow(func() error {
+				err = b.Follow(func() error {
 					fault(s)
 					before, _ = os.ReadFile(s.backup)
 					if !isStopping {
@@ -393,8 +385,8 @@ func TestGatewayStopsIfItCannotKeepTheBackup(t *testing.T) {
 					return context.Canceled
 				}, stop)
 				after, _ := os.ReadFile(s.backup)
-				if !errors.Is(err, errBackup) || !bytes.Equal(after, before) {
-					t.Errorf("%s: follow() = %v, and left %q, want errBackup and %q", name, err, after, before)
+				if !errors.Is(err, ErrUpdate) || !bytes.Equal(after, before) {
+					t.Errorf("%s: Follow() = %v, and left %q, want ErrUpdate and %q", name, err, after, before)
 				}
 			})
 		}
@@ -402,7 +394,7 @@ func TestGatewayStopsIfItCannotKeepTheBackup(t *testing.T) {
 }
 
 func TestGatewayStopsIfAnUpdateHangs(t *testing.T) {
-	for delay, want := range map[time.Duration]error{29 * time.Second: nil, 31 * time.Second: errBackup} {
+	for delay, want := range map[time.Duration]error{29 * time.Second: nil, 31 * time.Second: ErrUpdate} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, stop := context.WithCancelCause(t.Context())
 			defer stop(nil)
@@ -453,16 +445,14 @@ func TestRestoreWritesOnlyIntoAnEmptyDirectory(t *testing.T) {
 	must(t, os.Mkdir(filepath.Join(dir, "lost+found"), 0o700))
 	must(t, journal.CreateFile(filepath.Join(dir, restoringFile), nil))
 	must(t, journal.CreateFile(filepath.Join(dir, "pay", "journal"), []byte("a part")))
-	_, err := New(Config{DataDir: dir, Admin: "admin"})
-	wantError(t, err, "run -restore again")
+	wantError(t, CheckRestored(dir), "run -restore again")
 
 	logs := filepath.Join(dir, "logs") // An older gateway has run, so the journal may have real data.
 	must(t, os.Mkdir(logs, 0o700))
 	wantError(t, Restore(s.backup, dir, io.Discard), "not empty")
 	must(t, os.Remove(logs))
 	must(t, Restore(s.backup, dir, io.Discard))
-	_, err = New(Config{DataDir: dir, Admin: "admin"})
-	must(t, err)
+	must(t, CheckRestored(dir))
 	if got, want := readFiles(t, dir, "*/*"), readFiles(t, s.data, "*/*"); !maps.Equal(got, want) {
 		t.Errorf("the second restore wrote %q, want %q", got, want)
 	}
@@ -471,4 +461,18 @@ func TestRestoreWritesOnlyIntoAnEmptyDirectory(t *testing.T) {
 		return append(journal.Line([]byte("../out/journal {}")), journal.Line([]byte("moment 0 12"))...)
 	})
 	wantError(t, Restore(s.backup, t.TempDir(), io.Discard), "damaged")
+}
+
+func wantError(t *testing.T, err error, pattern string) {
+	t.Helper()
+	if err == nil || !regexp.MustCompile("(?s)"+pattern).MatchString(err.Error()) {
+		t.Errorf("the error is %v, want a match of %s", err, pattern)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
