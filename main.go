@@ -12,17 +12,14 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"dongne/internal/backup"
 	"dongne/internal/gateway"
-	"dongne/internal/journal"
 	"dongne/internal/serve"
 	"dongne/shop"
 )
@@ -99,9 +96,6 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 		TrustedProxies: getenv("TRUSTED_PROXIES"),
 		IsGuarded:      flags.isShop,
 	}
-	if err := rejectFullData(config.DataDir); err != nil {
-		return err
-	}
 	if flags.restoreFrom != nil {
 		return backup.Restore(*flags.restoreFrom, config.DataDir, out)
 	}
@@ -140,13 +134,4 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 		}
 		return shop.CheckJournals(g)
 	})
-}
-
-// rejectFullData also checks the parent of defaultDir, which is the larger gateway's default.
-func rejectFullData(dir string) error {
-	err := journal.RejectFullData(dir, slices.Sorted(maps.Keys(services))...)
-	if err == nil && dir == defaultDir {
-		return rejectFullData(filepath.Dir(dir))
-	}
-	return err
 }

@@ -780,7 +780,7 @@ func (s *service) setUpAdmin(password string) error {
 
 // run loads the data, and serves requests until ctx is canceled or a write fails.
 func run(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
-	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
+	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), "journal", log)
 	if err != nil {
 		return err
 	}

@@ -755,7 +755,7 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 		return errors.New("PEER_SECRET starts or ends with a line break or a space; remove it")
 	}
 
-	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
+	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), "journal", log)
 	if err != nil {
 		return err
 	}

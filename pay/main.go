@@ -537,7 +537,7 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	if getenv("ETCD") != "" {
 		return runOnEtcd(ctx, getenv, log)
 	}
-	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
+	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), "journal", log)
 	if err != nil {
 		return err
 	}
@@ -624,7 +624,7 @@ func runInit(getenv func(string) string, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
+	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), "journal", log)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -41,7 +42,7 @@ func TestGatewayStopsWithAService(t *testing.T) {
 		pids := childPids(t, p)
 		second := p.Run(t)
 		if second.Code != 1 || !strings.Contains(second.Stderr, "another process is using") {
-			t.Errorf("a second gateway = %+v, want a service's error about its lock", second)
+			t.Errorf("a second gateway = %+v, want an error about the lock", second)
 		}
 		p.Client(t).Get("/pay/openapi.yaml").Want(200)
 
@@ -93,13 +94,11 @@ func TestKilledGatewayLeavesNoService(t *testing.T) {
 	awaitExits(t, pids)
 
 	// This stands for a service that is still exiting when the next gateway first checks.
-	t.Chdir(p.Dir) // A socket's path must be short.
-	os.Remove("data/dongne/auth/lock")
-	lock, err := net.Listen("unix", "data/dongne/auth/lock")
+	lock, err := os.Open(filepath.Join(p.Dir, "data/dongne/auth"))
 	must(t, err)
-	go func() {
-		lock.Accept()
-		lock.Close()
-	}()
-	p.Start(t)
+	must(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
+	p.Launch(t)
+	childPids(t, p)
+	lock.Close()
+	p.AwaitLine(t, `"msg":"listening"`)
 }

@@ -10,10 +10,11 @@ import (
 	"testing"
 )
 
-// Each round after the first also finds the socket of a killed process.
+// Each round after the first follows a kill. The losers wait two seconds for the lock.
 func TestOneOfSimultaneousStartsWins(t *testing.T) {
+	t.Parallel()
 	binary, dir := program(t, "pay"), t.TempDir()
-	for round := range 50 {
+	for round := range 5 {
 		var rivals [4]*Process
 		for i := range rivals {
 			rivals[i] = &Process{Binary: binary, Dir: dir}

@@ -142,8 +142,7 @@ func (g *Gateway) sendBatch(path string) error {
 	return os.Remove(path)
 }
 
-// followAudit sends the lines each second, and once more when ctx ends. The services must hold their
-// locks all that time, or another gateway could be writing to a batch.
+// followAudit sends the lines each second, and once more when ctx ends.
 func (g *Gateway) followAudit(ctx context.Context) {
 	wasFailing := false
 	for isLast := false; !isLast; {

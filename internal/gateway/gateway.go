@@ -53,11 +53,9 @@ type Config struct {
 // A Gateway runs the services, and lets a product add routes that call them.
 type Gateway struct {
 	Config
-	Log    *slog.Logger
-	Client *http.Client // for the services
-	// Journals is DataDir, for the product's own records. It needs no lock, because another gateway
-	// would fail at the services' locks.
-	Journals *journal.Dir
+	Log      *slog.Logger
+	Client   *http.Client // for the services
+	Journals *journal.Dir // DataDir, for the product's own records
 
 	backup   *backup.File // nil without BACKUP
 	proxies  []netip.Prefix
@@ -78,8 +76,8 @@ type Gateway struct {
 
 var loginPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`) // as in auth
 
-// New fails if a setting is invalid, or if the services must not start on the data. It changes no
-// file.
+// New locks DataDir until [Gateway.Run] returns. It fails, and changes no file, if a setting is
+// invalid, or if the services must not start on the data.
 func New(config Config) (*Gateway, error) {
 	if !loginPattern.MatchString(config.Admin) {
 		return nil, fmt.Errorf("ADMIN=%q is not a login; it must match %s", config.Admin, loginPattern)
@@ -97,13 +95,12 @@ func New(config Config) (*Gateway, error) {
 		return nil, err
 	}
 	g := &Gateway{
-		Config:   config,
-		Log:      log,
-		Journals: journal.NewDir(config.DataDir, log),
-		proxies:  proxies,
-		buffers:  bufferPool{&sync.Pool{New: func() any { return new(buffer) }}},
-		audit:    auditQueue{dir: filepath.Join(config.DataDir, auditDir)},
-		addrs:    map[string]string{},
+		Config:  config,
+		Log:     log,
+		proxies: proxies,
+		buffers: bufferPool{&sync.Pool{New: func() any { return new(buffer) }}},
+		audit:   auditQueue{dir: filepath.Join(config.DataDir, auditDir)},
+		addrs:   map[string]string{},
 	}
 	g.setUpClient()
 	if config.Backup != "" {
@@ -111,6 +108,10 @@ func New(config Config) (*Gateway, error) {
 		if err != nil {
 			return nil, fmt.Errorf("BACKUP=%s: %w", config.Backup, err)
 		}
+	}
+	g.Journals, err = journal.LockDir(config.DataDir, "*/*journal", log)
+	if err != nil {
+		return nil, err
 	}
 	return g, nil
 }

@@ -18,16 +18,11 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"dongne/internal/journal"
 )
 
 // withServices starts the services, calls work, and then stops them. If a service exits earlier,
 // it stops the gateway.
 func (g *Gateway) withServices(work func() error) error {
-	if err := os.MkdirAll(g.DataDir, 0o700); err != nil {
-		return fmt.Errorf("DATA_DIR: %w", err)
-	}
 	names := slices.Sorted(maps.Keys(g.Services))
 	binDir, err := g.findOrBuild(names)
 	if err != nil {
@@ -62,7 +57,6 @@ func (g *Gateway) withServices(work func() error) error {
 			return context.Cause(g.running)
 		}
 	}
-	g.removeOldSocketDirs()
 	return work()
 }
 
@@ -70,7 +64,6 @@ func (g *Gateway) withServices(work func() error) error {
 // sends the service's address to listening.
 func (g *Gateway) runService(ctx context.Context, binDir, name string, listening chan string) error {
 	dir := filepath.Join(g.DataDir, name)
-	awaitUnlock(dir)
 	cmd := exec.CommandContext(ctx, filepath.Join(binDir, name))
 	// HOST and PORT are for a service that ignores DONGNE_SOCKET. With ETCD, the backup would lack
 	// pay's ledger.
@@ -123,16 +116,6 @@ func (g *Gateway) copyLog(output io.Reader, name string, listening chan string) 
 			fields := strings.TrimPrefix(line, "{")
 			fmt.Fprintf(g.Out, "{\"service\":%q,%s\n", name, fields)
 		}
-	}
-}
-
-// awaitUnlock gives the service of a killed gateway two seconds to exit.
-func awaitUnlock(dir string) {
-	for range 20 {
-		if !journal.IsLocked(dir) {
-			return
-		}
-		time.Sleep(100 * time.Millisecond)
 	}
 }
 

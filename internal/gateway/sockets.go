@@ -16,6 +16,11 @@ const socketDirPattern = ".sockets-*"
 // the machine could connect to a TCP port, and act as the administrator. It prefers dataDir, but a
 // socket's path has only about 100 bytes, and some file systems have no sockets.
 func makeSocketDir(dataDir string, names []string) (string, error) {
+	leftovers, _ := fs.Glob(os.DirFS(dataDir), socketDirPattern) // from killed gateways
+	for _, name := range leftovers {
+		os.RemoveAll(filepath.Join(dataDir, name))
+	}
+
 	var failures []error
 	for _, parent := range []string{dataDir, os.TempDir()} {
 		parent, _ = filepath.Abs(parent) // If this fails, "" stands for the temporary directory.
@@ -42,17 +47,6 @@ func trySockets(dir string, names []string) error {
 		listener.Close()
 	}
 	return nil
-}
-
-// removeOldSocketDirs removes what killed gateways have left in DataDir. The services must hold
-// their locks, or another gateway could still be running.
-func (g *Gateway) removeOldSocketDirs() {
-	names, _ := fs.Glob(os.DirFS(g.DataDir), socketDirPattern)
-	for _, name := range names {
-		if name != filepath.Base(g.socketDir) {
-			os.RemoveAll(filepath.Join(g.DataDir, name))
-		}
-	}
 }
 
 // dial connects to a service's socket, or to the port of a service that ignores DONGNE_SOCKET.

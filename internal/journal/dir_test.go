@@ -6,73 +6,76 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 var discard = slog.New(slog.DiscardHandler)
 
 func TestLock(t *testing.T) {
 	t.Chdir(t.TempDir())
-	links := t.TempDir()
-	t.Setenv("TMPDIR", links)
-	for _, path := range []string{"short", strings.Repeat("long", 30)} {
-		must(t, os.MkdirAll(path+"/locking", 0o700))
-		_, err := LockDir(path, discard)
-		wantError(t, err, "another process is starting")
-		must(t, os.Remove(path+"/locking"))
-
-		must(t, os.WriteFile(path+"/lock", nil, 0o600)) // A killed process leaves this behind.
-		dir, err := LockDir(path, discard)
-		must(t, err)
-		absolute, _ := filepath.Abs(path)
-		for _, spelling := range []string{path, absolute} {
-			_, err = LockDir(spelling, discard)
-			wantError(t, err, "another process is using")
-		}
-		dir.Close()
-		if IsLocked(path) {
-			t.Errorf("%s is locked after Close", path)
-		}
-	}
-	if left, _ := os.ReadDir(links); len(left) > 0 {
-		t.Errorf("the temporary directory has %v, want no link", left)
-	}
-}
-
-func TestOnlyALongPathNeedsATemporaryDirectory(t *testing.T) {
-	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", "missing")
-	for path, wantLock := range map[string]bool{"new/short": true, strings.Repeat("long", 30): false} {
-		var log strings.Builder
-		dir, err := LockDir(path, slog.New(slog.NewTextHandler(&log, nil)))
-		must(t, err)
-		defer dir.Close()
-		hasWarning := strings.Contains(log.String(), "cannot lock")
-		if IsLocked(path) != wantLock || hasWarning == wantLock {
-			t.Errorf("IsLocked(%s) = %t with the log %q, want %t", path, !wantLock, &log, wantLock)
+	synctest.Test(t, func(t *testing.T) {
+		for _, path := range []string{"new/short", strings.Repeat("long", 30)} {
+			dir, err := LockDir(path, "journal", discard)
+			must(t, err)
+			absolute, _ := filepath.Abs(path)
+			must(t, os.Symlink(absolute, path+"-link"))
+			for _, spelling := range []string{path, absolute, path + "-link"} {
+				_, err = LockDir(spelling, "journal", discard)
+				wantError(t, err, "another process is using")
+			}
+
+			time.AfterFunc(time.Second, dir.Close) // as if its process were exiting
+			next, err := LockDir(path, "journal", discard)
+			must(t, err)
+			next.Close()
 		}
-	}
+	})
 }
 
-func TestLockDirNamesItsSetting(t *testing.T) {
-	_, err := LockDir("dir_test.go", discard)
+func TestFailedLockIsAnError(t *testing.T) {
+	_, err := LockDir("dir_test.go", "journal", discard)
 	wantError(t, err, "DATA_DIR: ")
+
+	closed, err := os.Open(t.TempDir())
+	must(t, err)
+	closed.Close()
+	wantError(t, lock(closed), "bad file descriptor")
 }
 
-func TestFullDataIsRejected(t *testing.T) {
-	for file, want := range map[string]string{
-		"store.json":                       "go run ./internal/journal",
-		"timeline.json":                    "go run ./internal/journal",
-		"log/00000000000000000001.log":     "go run ./internal/journal",
-		"auth/store.json":                  `"go run ."`,
-		"gateway/00000000000000000001.log": `"go run ."`,
+func TestOtherProgramsDataIsRejected(t *testing.T) {
+	const log = "log/00000000000000000001.log"
+	for _, test := range []struct{ own, files, wantOther string }{
+		{"journal", "auth/journal", "auth/journal"}, // a service on the gateway's directory
+		{"journal", "dongne/pay/journal", "dongne/pay/journal"},
+		{"journal", "000.journal", "000.journal"},
+		{"*.journal", "journal", "journal"},
+		{"*/*journal", "journal", "journal"},
+		{"journal", "store.json", "store.json"},
+		{"journal", "timeline.json", "timeline.json"},
+		{"journal", log, log},
+		{"*/*journal", "chat/" + log, "chat/" + log},
+
+		{"journal", "journal old/journal", ""},
+		{"*/*journal", "pay/journal shop/store.json", ""},
+		{"journal", "a/b/c/journal", ""},
+		{"journal", "lost+found/12 .DS_Store lock locking/a access-key", ""},
+		{"journal", "chat.log old/2027.log config.json internal/journal/dir.go", ""},
 	} {
-		path := t.TempDir()
-		must(t, CreateFile(filepath.Join(path, "chat", file), nil))
-		_, err := LockDir(filepath.Join(path, "chat"), discard)
-		wantError(t, err, want)
-		must(t, RejectFullData(path, "pay"))
-		if !strings.HasPrefix(file, "auth") {
-			wantError(t, RejectFullData(path, "pay", "chat"), "with DATA_DIR="+path+",")
+		for content, wantOther := range map[string]string{"data": test.wantOther, "": ""} {
+			path := filepath.Join(t.TempDir(), "[a") // The name is not a pattern.
+			for name := range strings.FieldsSeq(test.files) {
+				must(t, os.MkdirAll(filepath.Dir(filepath.Join(path, name)), 0o700))
+				must(t, os.WriteFile(filepath.Join(path, name), []byte(content), 0o600))
+			}
+			dir, err := LockDir(path, test.own, discard)
+			if wantOther != "" {
+				wantError(t, err, "another program's file "+wantOther+";")
+				continue
+			}
+			must(t, err)
+			dir.Close()
 		}
 	}
 }
