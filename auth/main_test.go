@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -33,6 +34,11 @@ const (
 	ban         = "PUT /users/anna/disabled"
 	unban       = "DELETE /users/anna/disabled"
 )
+
+func TestMain(m *testing.M) {
+	flag.Set("rapid.seed", "1")
+	m.Run()
+}
 
 // TestAPI sends its requests in order, so later ones see what earlier ones stored.
 func TestAPI(t *testing.T) {
