@@ -210,20 +210,6 @@ func TestBrokenConnectionListsOnceInMarket(t *testing.T) {
 	p.wantJS("(await api('GET', 'listings?mine')).items.map((listing) => listing.price)", "50000")
 }
 
-func TestBrokenConnectionListsOnceInSmallShop(t *testing.T) {
-	t.Parallel()
-	shop := startSmallShop(t)
-	proxy := startBreakingProxy(t, shop.URL())
-	anna := demoTab{newTab(t, newBrowser(t), "anna", proxy.url)}
-	anna.submit("#login", "login", "anna", "password", shopPassword)
-	anna.waitFor("the listings", `listings.className === 'loaded'`)
-	proxy.breakWrite(anna.tab, "/shop/listings", 429, func() {
-		anna.submit("#sell", "item", "Sofa", "price", "7")
-	})
-	anna.shows("#status", "Sofa is for sale")
-	anna.shows("#listings li", "Sofa")
-}
-
 // The recovery codes are lost with the first response, so the page must say how to get new ones.
 func TestBrokenConnectionOfSecondFactor(t *testing.T) {
 	t.Parallel()

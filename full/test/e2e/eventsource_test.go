@@ -95,18 +95,12 @@ func TestNodeEventSource(t *testing.T) {
 	t.Parallel()
 	dir := installNode(t, "eventsource")
 	for _, c := range []struct{ service, stream, path, body, want string }{
-		{"small chat", "/stream", "/rooms", `{"kind":"group"}`, "^reset "},
 		{"chat", "/stream", "/rooms", `{"kind":"group","name":"missed"}`, "^room .*missed"},
 		{"pay", "/events", "/accounts", `{"id":"missed","currency":"KRW"}`, "^message .*missed"},
 		{"logs", "/tail", "/ingest", `{"msg":"missed"}`, "^message .*missed"},
 	} {
 		t.Run(c.service, func(t *testing.T) {
-			startService := start
-			name, isSmall := strings.CutPrefix(c.service, "small ")
-			if isSmall {
-				startService = startSmall
-			}
-			service, front := startService(t, name), newRelay(t)
+			service, front := start(t, c.service), newRelay(t)
 			admin := service.Client(t).As("admin")
 			front.forwardTo(service.Addr)
 			var followers []*servetest.Process

@@ -98,7 +98,6 @@ func TestOpenAPISpecsAreValid(t *testing.T) {
 	for _, name := range serviceNames(t) {
 		files = append(files, name+"/openapi.yaml")
 	}
-	files = append(files, smallSpecs()...)
 	for _, file := range files {
 		data, err := os.ReadFile("../../" + file)
 		if err != nil {

@@ -1,0 +1,169 @@
+package browser
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	product "dongne/test/checks/internal/product"
+)
+
+// A chatTab shows chat's page.
+type chatTab struct{ *tab }
+
+func newChatTab(t *testing.T, name, address string) chatTab {
+	t.Helper()
+	return chatTab{newTab(t, newBrowser(t), name, address)}
+}
+
+// openChat opens the page, enters the two names, and waits for their room.
+func openChat(t *testing.T, address, you, other string) chatTab {
+	t.Helper()
+	p := newChatTab(t, "first", address)
+	p.submit("#names", "you", you, "other", other)
+	p.shows("#second", "Open a second window as "+other)
+	return p
+}
+
+// openSecondWindow opens the page's link in a window of its own. A click would open a tab in the
+// same window, and the hidden first tab would close its stream.
+func (p chatTab) openSecondWindow() chatTab {
+	p.t.Helper()
+	second := newChatTab(p.t, "second", eval[string](p.tab, `second.href`))
+	second.waitFor("the room", `chat.checkVisibility()`)
+	return second
+}
+
+func (p chatTab) say(text string) {
+	p.t.Helper()
+	p.do(chromedp.SendKeys(chromedp.CSS("#send input"), text), enter)
+}
+
+// showsOnly waits until the page has exactly these messages, each as "AUTHOR: TEXT".
+func (p chatTab) showsOnly(want ...string) {
+	p.t.Helper()
+	list, err := json.Marshal(want)
+	product.Must(p.t, err)
+	const rowsJS = `[...messages.children].map((row) =>
+		row.firstChild.textContent.split(',')[0] + ': ' + row.lastChild.textContent)`
+	p.waitFor(fmt.Sprintf("the messages %q", want),
+		fmt.Sprintf("JSON.stringify(%s) === JSON.stringify(%s)", rowsJS, list))
+}
+
+// messagesPath returns the API's path for the messages of the open room.
+func (p chatTab) messagesPath() string {
+	p.t.Helper()
+	return "/rooms/" + url.PathEscape(eval[string](p.tab, `rooms.value`)) + "/messages"
+}
+
+func TestChatPage(t *testing.T) {
+	t.Parallel()
+	chat := product.StartService(t, "chat")
+	minji := newChatTab(t, "first", chat.URL())
+	for _, names := range [][2]string{{"민지", "junho"}, {"minji", "jun ho"}} {
+		minji.submit("#names", "you", names[0], "other", names[1])
+		minji.shows("#status", "Use only a-z")
+	}
+	minji.checkAccessibility("names")
+	minji.submit("#names", "you", "Minji", "other", "junho")
+	minji.shows("#second", "Open a second window as junho")
+	minji.waitFor("no error", `!document.querySelector('#status').checkVisibility()`)
+	junho := minji.openSecondWindow()
+
+	const markup, korean = `<img src=x><b>Hi</b> &amp;`, "안녕하세요, 아직 있나요?"
+	minji.say(markup)
+	junho.showsOnly("minji: " + markup)
+	junho.say(korean)
+	for _, p := range []chatTab{minji, junho} {
+		p.showsOnly("minji: "+markup, "junho: "+korean)
+		p.waitFor("no element from a message", `!messages.querySelector('img, b')`)
+		p.reload()
+		p.showsOnly("minji: "+markup, "junho: "+korean)
+		p.checkConsole()
+	}
+	minji.checkAccessibility("room")
+}
+
+func TestChatPageEarlierMessages(t *testing.T) {
+	t.Parallel()
+	chat := product.StartService(t, "chat")
+	minji := openChat(t, chat.URL(), "minji", "junho")
+	api, path := chat.ClientAs(t, "junho"), minji.messagesPath()
+	var all []string
+	for i := range 105 {
+		api.Post(path, map[string]string{"text": fmt.Sprint(i)}).Want(201)
+		all = append(all, fmt.Sprint("junho: ", i))
+	}
+	minji.showsOnly(all...)
+
+	minji.reload()
+	minji.showsOnly(all[55:]...)
+	minji.waitFor("the newest message in sight", `messages.lastChild.getBoundingClientRect().bottom
+		<= messages.parentElement.getBoundingClientRect().bottom`)
+	for _, first := range []int{5, 0} {
+		minji.do(chromedp.Click(chromedp.CSS("#earlier")))
+		minji.showsOnly(all[first:]...)
+	}
+	minji.waitFor("no button", `!earlier.checkVisibility()`)
+}
+
+func TestChatPageSurvivesRestart(t *testing.T) {
+	t.Parallel()
+	chat := product.StartService(t, "chat")
+	front := product.NewRelay(t, chat.Addr)
+	minji := openChat(t, front.URL(), "minji", "junho")
+	junho := minji.openSecondWindow()
+	minji.say("one")
+	junho.showsOnly("minji: one")
+
+	// Chat stores "two" and is killed, but the page never gets the response.
+	minji.runJS(loseResponsesJS)
+	minji.say("two")
+	minji.waitFor("the unsent text", `send.text.value === 'two'`)
+	chat.Kill()
+	front.ForwardTo("")
+	junho.say("three")
+	junho.waitFor("the unsent text", `send.text.value === 'three'`)
+	for _, p := range []chatTab{minji, junho} {
+		p.shows("#status", "Cannot reach chat")
+	}
+
+	chat.Start(t)
+	front.ForwardTo(chat.Addr)
+	for _, p := range []chatTab{minji, junho} {
+		p.waitFor("a new stream", `!document.querySelector('#status').checkVisibility()`)
+		p.showsOnly("minji: one", "minji: two")
+	}
+	minji.runJS(`window.lossyFetch = fetch, fetch = (...request) =>
+		lossyFetch(...request).finally(() => { window.hasResponse = true; })`)
+	minji.do(enter)
+	minji.waitFor("the response", `window.hasResponse && send.text.value === ''`)
+	junho.do(enter)
+	for _, p := range []chatTab{minji, junho} {
+		p.showsOnly("minji: one", "minji: two", "junho: three")
+	}
+	stored := chat.ClientAs(t, "minji").Get(minji.messagesPath()).Want(200)
+	if got := product.Decode[struct{ Items []any }](stored).Items; len(got) != 3 {
+		t.Errorf("chat has stored %v, want three messages", got)
+	}
+}
+
+func TestChatPageOnAPhone(t *testing.T) {
+	t.Parallel()
+	you, other, word := strings.Repeat("w", 64), strings.Repeat("m", 64), strings.Repeat("W", 200)
+	p := openChat(t, product.StartService(t, "chat").URL(), you, other)
+	p.do(chromedp.EmulateViewport(390, 844))
+	p.say(word)
+	p.showsOnly(you + ": " + word)
+	// The history scrolls by itself, so its overflow would not widen the page.
+	for _, box := range []string{"document.documentElement", "messages.parentElement"} {
+		if overflow := eval[int](p.tab, box+".scrollWidth - "+box+".clientWidth"); overflow > 0 {
+			t.Errorf("%s is %d px too wide", box, overflow)
+		}
+	}
+	p.checkAccessibility("long")
+}
