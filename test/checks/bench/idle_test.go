@@ -1,79 +1,77 @@
-package main
+//go:build linux
+
+package bench
 
 import (
 	"bufio"
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"dongne/full/bench/load"
-	"dongne/full/bench/report"
+	product "dongne/test/checks/internal/product"
 )
 
 // BenchmarkIdlePages measures the cores that 500 visible pages of the shop use. Their users have ten
 // rooms each, and all further rooms belong to others.
-// Run it with: go test -run none -bench IdlePages -benchtime 1x -timeout 30m ./gateway
 func BenchmarkIdlePages(b *testing.B) {
-	programs := buildSmall(b)
+	programs := product.ProgramDir(b)
 	users := signUpUsers(b, programs)
-	shops := map[int]*smallSystem{}
-	for _, rooms := range []int{2000, 20_000} {
-		s := startSmall(b, programs, users, "-shop")
-		conn := must(load.DialHTTP(b.Context(), s.Addr))
-		for n := range rooms - shopUsers {
+	shops := map[int]*system{}
+	for _, rooms := range scaled([]int{2000, 20_000}, []int{30}) {
+		s := startSystem(b, programs, users, "-shop")
+		conn := dial(b.Context(), s.addr)
+		for n := range rooms - shopUsers() {
 			const room = `{"kind":"group","name":%q,"members":["user%d"]}`
-			sendJSON(conn, 201, "POST /chat/rooms", s.token(conn, 0), room, shopText(n, 4), n/9)
+			conn.sendJSON(201, "POST /chat/rooms", s.token(conn, 0), room, shopText(n, 4), n/9)
 		}
-		for user := range shopUsers {
-			sendJSON(conn, 204, "POST /shop/wallet", s.token(conn, user), "")
+		for user := range shopUsers() {
+			conn.sendJSON(204, "POST /shop/wallet", s.token(conn, user), "")
 			for n := range 10 {
 				s.backend().post(conn, user, shopText(10*user+n, 8))
 			}
 		}
-		for n := range shopListings {
+		for n := range shopListings() {
 			s.backend().list(conn, n, shopText(n, 4), shopRegion(n))
 		}
 		shops[rooms] = s
 	}
 
 	cores := map[int][]float64{}
-	for range 3 {
+	for range scaled(3, 1) {
 		for rooms, s := range shops {
 			cores[rooms] = append(cores[rooms], measureIdlePages(b.Context(), s))
 		}
 	}
 	for rooms := range shops {
-		slices.Sort(cores[rooms])
 		b.Logf("cores with %d rooms: %.3f", rooms, cores[rooms])
-		b.ReportMetric(report.Median(cores[rooms]), fmt.Sprintf("cores/%d-rooms", rooms))
+		b.ReportMetric(median(cores[rooms]), fmt.Sprintf("cores/%d-rooms", rooms))
 	}
 }
 
-func measureIdlePages(ctx context.Context, s *smallSystem) (cores float64) {
+func measureIdlePages(ctx context.Context, s *system) (cores float64) {
 	var pages sync.WaitGroup
 	defer pages.Wait()
 	open, closePages := context.WithCancel(ctx)
 	defer closePages()
-	for page := range 500 {
-		conn := must(load.DialHTTP(ctx, s.Addr))
-		user := 1 + page%(shopUsers-1) // The administrator, user0, is in every room.
+	for page := range scaled(500, 6) {
+		conn := dial(ctx, s.addr)
+		user := 1 + page%(shopUsers()-1) // The administrator, user0, is in every room.
 		pages.Go(func() { showPage(open, s, conn, user) })
 		time.Sleep(10 * time.Millisecond)
 	}
-	start, before := time.Now(), must(s.CPU())
-	time.Sleep(15 * time.Second)
-	return (must(s.CPU()) - before).Seconds() / time.Since(start).Seconds()
+	start, before := time.Now(), s.cpuSeconds()
+	time.Sleep(scaled(15*time.Second, 6*time.Second))
+	return (s.cpuSeconds() - before) / time.Since(start).Seconds()
 }
 
 // showPage sends an idle page's requests until ctx is canceled. Its clock is the stream's heartbeat,
 // which arrives every five seconds.
-func showPage(ctx context.Context, s *smallSystem, conn *load.HTTP, user int) {
-	request := must(http.NewRequestWithContext(ctx, "GET", "http://"+s.Addr+"/chat/stream", nil))
+func showPage(ctx context.Context, s *system, conn *client, user int) {
+	request := must(http.NewRequestWithContext(ctx, "GET", "http://"+s.addr+"/chat/stream", nil))
 	name, value, _ := strings.Cut(strings.TrimSpace(s.token(conn, user)), ": ")
 	request.Header.Set(name, value)
 	stream := must(http.DefaultClient.Do(request))

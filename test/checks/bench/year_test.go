@@ -1,4 +1,6 @@
-package main
+//go:build linux
+
+package bench
 
 import (
 	"bufio"
@@ -7,30 +9,28 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
-	"dongne/full/bench/load"
-	"dongne/full/bench/report"
+	product "dongne/test/checks/internal/product"
 )
 
 // A year has 3,000 users, of whom 1,000 visit each day and refresh their tokens six times.
 const (
 	yearUsers       = 3000
-	yearRefreshes   = 365 * 6000
-	yearMessages    = 300_000
 	messagesPerRoom = 20
 	messagesPerItem = 10 // 30,000 listings
 	itemsPerSale    = 3
 )
 
+func yearRefreshes() int { return scaled(365*6000, 6000) }
+func yearMessages() int  { return scaled(300_000, 900) }
+
 // BenchmarkShopYear measures a start of the shop on a generated year of data, which needs 1.2 GB of
-// disk. For DONGNE_OLD_SMALL, see BenchmarkPocketBase.
-// Run it with: go test -run none -bench ShopYear -benchtime 1x -timeout 30m ./gateway
+// disk.
 func BenchmarkShopYear(b *testing.B) {
-	builds := map[string]string{"shop": buildSmall(b)}
-	if old := os.Getenv("DONGNE_OLD_SMALL"); old != "" {
+	builds := map[string]string{"shop": product.ProgramDir(b)}
+	if old := os.Getenv("DONGNE_OLD_PROGRAMS"); old != "" {
 		builds["old"] = old
 	}
 	results := map[string][]float64{}
@@ -40,39 +40,38 @@ func BenchmarkShopYear(b *testing.B) {
 		writeYear(dataDir, backup)
 		for round := range 4 {
 			began := time.Now()
-			server := serveSmall(b, programs, dataDir, "BACKUP="+backup, "-shop")
-			conn := must(load.DialHTTP(b.Context(), server.Addr))
-			must(conn.Expect(200, "GET", "/health", "", nil))
+			gateway := startGateway(b, programs, dataDir, "BACKUP="+backup, "-shop")
+			conn := dial(b.Context(), gateway.addr)
+			conn.get("/health", "")
 			add := func(unit string, value float64) {
 				results[name+unit] = append(results[name+unit], value)
 			}
 			if round == 0 { // This start also indexes the logs.
-				add("-first-CPU-s", must(server.CPU()).Seconds())
+				add("-first-CPU-s", gateway.cpuSeconds())
 			} else {
 				add("-s", time.Since(began).Seconds())
-				add("-CPU-s", must(server.CPU()).Seconds())
-				add("-MB", must(server.Memory()).RSS/1e6)
+				add("-CPU-s", gateway.cpuSeconds())
+				add("-MB", gateway.megabytes("Rss"))
 			}
 			if round == 3 {
 				readRooms(conn)
-				add("-MB-in-use", must(server.Memory()).RSS/1e6)
+				add("-MB-in-use", gateway.megabytes("Rss"))
 			}
-			server.Stop()
+			gateway.stop()
 		}
 		must(0, os.RemoveAll(dir))
 	}
 	for unit, values := range results {
-		slices.Sort(values)
-		b.ReportMetric(report.Median(values), unit)
+		b.ReportMetric(median(values), unit)
 	}
 }
 
 // readRooms sends enough requests that chat's heap reaches the size at which Go collects it.
-func readRooms(conn *load.HTTP) {
-	session := sendJSON(conn, 200, "POST /auth/login", "", `{"login":"user0","password":%q}`, shopPassword)
+func readRooms(conn *client) {
+	session := conn.sendJSON(200, "POST /auth/login", "", `{"login":"user0","password":%q}`, product.Password)
 	header := bearerHeader(session)
-	for range 30_000 {
-		must(conn.Expect(200, "GET", "/chat/rooms", header, nil))
+	for range scaled(30_000, 100) {
+		conn.get("/chat/rooms", header)
 	}
 }
 
@@ -194,11 +193,11 @@ func writeYear(dataDir, backup string) {
 	y.now = time.Now().UTC().Add(-length - time.Hour)
 	var room string
 	messages := 0
-	for n := range yearRefreshes {
-		y.now = y.now.Add(length / yearRefreshes)
+	for n := range yearRefreshes() {
+		y.now = y.now.Add(length / time.Duration(yearRefreshes()))
 		y.store("auth", `{"Session":{"User":%q,"ID":"%026d","Generation":%d,"Expires":%q}}`,
 			yearUser(n), n%yearUsers, n/yearUsers+1, y.now.AddDate(0, 0, 30).Format(time.RFC3339Nano))
-		if messages*yearRefreshes < n*yearMessages {
+		if messages*yearRefreshes() < n*yearMessages() {
 			y.trade(messages, &room)
 			messages++
 		}

@@ -1,24 +1,21 @@
-package main
+//go:build linux
+
+package bench
 
 import (
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
-	"dongne/full/bench/load"
-	"dongne/full/bench/report"
+	product "dongne/test/checks/internal/product"
 )
 
-const backupTransfers = 100_000
-
 // BenchmarkShopBackup times a start that writes the backup, one that checks it, and a restore.
-// Run it with: go test -run none -bench ShopBackup -benchtime 1x -timeout 30m ./gateway
 func BenchmarkShopBackup(b *testing.B) {
-	programs := buildSmall(b)
+	programs := product.ProgramDir(b)
 	users := signUpUsers(b, programs)
 	addTransfers(b, programs, &users)
 	file := filepath.Join(b.TempDir(), "backup")
@@ -26,12 +23,12 @@ func BenchmarkShopBackup(b *testing.B) {
 	rounds := map[string][]float64{}
 	timeStart := func(name string) {
 		began := time.Now()
-		server := serveSmall(b, programs, users.dir, "BACKUP="+file, "-shop")
-		must(must(load.DialHTTP(b.Context(), server.Addr)).Expect(200, "GET", "/health", "", nil))
+		gateway := startGateway(b, programs, users.dir, "BACKUP="+file, "-shop")
+		dial(b.Context(), gateway.addr).get("/health", "")
 		rounds[name] = append(rounds[name], time.Since(began).Seconds())
-		server.Stop()
+		gateway.stop()
 	}
-	for range 7 {
+	for range scaled(7, 1) {
 		os.Remove(file)
 		timeStart("s/start-first-backup")
 		timeStart("s/start-with-backup")
@@ -45,27 +42,26 @@ func BenchmarkShopBackup(b *testing.B) {
 	b.ReportMetric(float64(must(os.Stat(file)).Size())/1e6, "MB")
 
 	for name, values := range rounds {
-		slices.Sort(values)
 		b.Logf("%s: %.4g", name, values)
-		b.ReportMetric(report.Median(values), name)
+		b.ReportMetric(median(values), name)
 	}
 }
 
 // addTransfers deposits varied amounts into all users' wallets.
 func addTransfers(b *testing.B, programs string, users *userData) {
-	s := &smallSystem{Server: serveSmall(b, programs, users.dir, "-shop"), userData: *users}
-	conn := must(load.DialHTTP(b.Context(), s.Addr))
-	for user := range shopUsers {
-		must(conn.Expect(204, "POST", "/shop/wallet", s.token(conn, user), nil))
+	s := &system{server: startGateway(b, programs, users.dir, "-shop"), userData: *users}
+	conn := dial(b.Context(), s.addr)
+	for user := range shopUsers() {
+		conn.send(204, "POST /shop/wallet", s.token(conn, user), "")
 	}
-	s.Stop()
-	s.Server = serveSmall(b, programs, users.dir) // The shop's logs would dominate each start.
-	defer s.Stop()
-	conn = must(load.DialHTTP(b.Context(), s.Addr))
+	s.stop()
+	s.server = startGateway(b, programs, users.dir) // The shop's logs would dominate each start.
+	defer s.stop()
+	conn = dial(b.Context(), s.addr)
 	const deposit = `{"from":"shop-cash","to":"acct_user%d:KRW","amount":{"amount":"%d","currency":"KRW"}}`
-	for n := range backupTransfers {
+	for n := range scaled(100_000, 200) {
 		header := s.token(conn, 0) + fmt.Sprintf("Idempotency-Key: receipt-%d\r\n", n)
-		sendJSON(conn, 201, "POST /pay/transfers", header, deposit, n%shopUsers, 1+n)
+		conn.sendJSON(201, "POST /pay/transfers", header, deposit, n%shopUsers(), 1+n)
 	}
 	users.refreshTokens = s.refreshTokens
 }
