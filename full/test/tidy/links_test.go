@@ -42,13 +42,7 @@ func linkTargets(files []file) map[string]bool {
 // it returns the pages that the file mentions.
 func links(f file) (targets []string) {
 	if path.Ext(f.name) != ".md" {
-		for _, page := range pageMention.FindAllString(f.text, -1) {
-			if strings.HasPrefix(f.name, "../") {
-				page = "../" + page
-			}
-			targets = append(targets, page)
-		}
-		return targets
+		return pageMention.FindAllString(f.text, -1)
 	}
 	text := fencedCode.ReplaceAllString(f.text, "")
 	for _, match := range codeOrLink.FindAllStringSubmatch(text, -1) {
@@ -64,8 +58,9 @@ func links(f file) (targets []string) {
 	return targets
 }
 
-func deadLinks(files []file) (problems []string) {
-	exists := linkTargets(files)
+// deadLinks reports the links in files whose target is neither there nor in others.
+func deadLinks(files []file, others ...file) (problems []string) {
+	exists := linkTargets(slices.Concat(files, others))
 	for _, f := range files {
 		if f.isTest() || strings.Contains(f.name, "testdata/") {
 			continue
@@ -80,7 +75,7 @@ func deadLinks(files []file) (problems []string) {
 }
 
 func TestLinksAndAnchorsExist(t *testing.T) {
-	for _, problem := range deadLinks(repositoryFiles()) {
+	for _, problem := range deadLinks(allFiles(), smallFiles()...) {
 		t.Error(problem)
 	}
 	// In the sample, links 1 and 3 are valid. Link 2 refers to a heading inside a code block, link

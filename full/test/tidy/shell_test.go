@@ -161,7 +161,7 @@ func hideLiteral(text string) string {
 func TestCommandsCanBePastedIntoZsh(t *testing.T) {
 	documentation := regexp.MustCompile(`(\.md|\.go|openapi\.yaml)$`)
 	var files []file
-	for _, f := range repositoryFiles() {
+	for _, f := range allFiles() {
 		if documentation.MatchString(f.name) && !strings.Contains(f.name, "testdata/") {
 			files = append(files, f)
 		}
@@ -177,7 +177,7 @@ func TestDockerCommandsRotateTheLog(t *testing.T) {
 			return f.isTest() || strings.Contains(line, "--log-driver local")
 		})
 	})
-	rotates.check(t, repositoryFiles())
+	rotates.check(t, allFiles())
 	rotates.wantProblems(t, file{"README.md", "docker run -d app"}, "-d app")
 }
 
@@ -190,7 +190,7 @@ func TestDockerCommandsKeepServersRunning(t *testing.T) {
 			return f.isTest() || isKept || strings.Contains(text, " --rm ")
 		})
 	})
-	keepsRunning.check(t, repositoryFiles())
+	keepsRunning.check(t, allFiles())
 	keepsRunning.wantProblems(t, file{"README.md", "docker run -d app"}, "-d app")
 	keepsRunning.wantProblems(t, file{"README.md", "docker run -i \\\n --restart always app"}, "-i")
 }
@@ -204,7 +204,7 @@ func TestDockerfilesWorkWithTheClassicBuilder(t *testing.T) {
 			return !strings.Contains(f.name, "Dockerfile") || strings.HasPrefix(use, "GOARCH=")
 		})
 	})
-	hasDefaults.check(t, repositoryFiles())
+	hasDefaults.check(t, allFiles())
 	hasDefaults.wantProblems(t, file{"Dockerfile", "FROM --platform=$BUILDPLATFORM go"}, "--platform")
 }
 

@@ -112,7 +112,7 @@ func TestNoLocalPathsOrRegistries(t *testing.T) {
 		}
 		return problems
 	})
-	portable.check(t, repositoryFiles())
+	portable.check(t, allFiles())
 	// The sample uses placeholders for slashes and dots, so that this file passes the check.
 	bad := "see @home@me@notes\nTMP=@tmp@x\nfrom proxy$golang$org\nfine: data@tmp@x https:@@a.example@work@"
 	bad = strings.NewReplacer("@", "/", "$", ".").Replace(bad)

@@ -56,8 +56,6 @@ var allFiles = sync.OnceValue(func() []file { return readTree(root, "") })
 // smallFiles returns the files of the repository's root module. Their names start with "../".
 var smallFiles = sync.OnceValue(func() []file { return readTree(os.DirFS("../../.."), "../") })
 
-func repositoryFiles() []file { return slices.Concat(allFiles(), smallFiles()) }
-
 // readTree returns every file in a tree, except those in .git, node_modules and the directories that
 // the services and the harnesses create. It puts a prefix before each name.
 func readTree(root fs.FS, prefix string) (files []file) {
