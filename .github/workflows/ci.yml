@@ -20,6 +20,9 @@ jobs:
         with:
           go-version: '1.27'
           check-latest: true
+          cache-dependency-path: |
+            go.sum
+            test/checks/go.sum
       - run: bash .ci/run root
       - run: docker build .
 
@@ -37,8 +40,12 @@ jobs:
       - run: go run ./maelstrom check
         if: ${{ !cancelled() }} # A failed test must not hide this result for a week.
 
-  system:
+  long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [system, browser, clients, bench]
     runs-on: ubuntu-latest
     timeout-minutes: 45
     container:
@@ -48,4 +55,7 @@ jobs:
       - uses: actions/checkout@v6
       # The directory belongs to the runner's user, so git would reject it.
       - run: git config --system --add safe.directory '*'
-      - run: bash .ci/run system
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      - run: bash .ci/run ${{ matrix.step }}
