@@ -46,6 +46,7 @@ func TestRenamedJournalStopsTheStart(t *testing.T) {
 			if (err == nil) != (test.want == "") || !strings.Contains(fmt.Sprint(err), test.want) {
 				t.Errorf("CheckJournals() = %v for %+v", err, test)
 			}
+			g.Journals.Close()
 		}
 	}
 }
