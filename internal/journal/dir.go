@@ -35,8 +35,8 @@ func NewDir(path string, log *slog.Logger) *Dir {
 	return d
 }
 
-// open returns a file for appending. It first syncs the file, because a killed process can leave
-// records that are readable but not yet on disk.
+// open returns a file for appending. It first rewrites the file's end, because a kill or a failed
+// sync can leave records that are readable but not on disk.
 func (d *Dir) open(path string) (*os.File, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -47,6 +47,9 @@ func (d *Dir) open(path string) (*os.File, error) {
 		return nil, fmt.Errorf("%s is in use; choose another name", path)
 	}
 	if err := CreateFile(path, nil); err != nil {
+		return nil, err
+	}
+	if err := RewriteEnd(path); err != nil {
 		return nil, err
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)

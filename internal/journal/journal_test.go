@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -335,6 +336,31 @@ func TestNewNamesAreSynced(t *testing.T) {
 		if !strings.Contains(string(trace), name+">") {
 			t.Errorf("the trace lacks a sync of %s:\n%s", name, trace)
 		}
+	}
+}
+
+// A start rewrites MaxSyncBytes, so no more than that may depend on one sync.
+func TestStartRewritesAllThatOneSyncCovers(t *testing.T) {
+	if path := os.Getenv("LONG_JOURNAL"); path != "" {
+		s := mustStart[string](t, path)
+		must(t, s.Append(strings.Repeat("x", MaxSyncBytes)))
+		s.dir.Close()
+		mustStart[string](t, path)
+		return
+	}
+	if exec.Command("strace", "true").Run() != nil {
+		t.Skip("this test needs strace")
+	}
+	path := newPath(t)
+	child := exec.Command("strace", "-f", "-P", path, "-e", "trace=fsync,write,pwrite64",
+		"-e", "signal=none", os.Args[0], "-test.run=^TestStartRewritesAllThatOneSyncCovers$")
+	child.Env = append(os.Environ(), "LONG_JOURNAL="+path)
+	trace, err := child.CombinedOutput()
+	must(t, err)
+	want := `(?s) write\(.*, 1048576\).* fsync\(.* write\(.*, 12\).* fsync\(` +
+		`.* pwrite64\(.*, 1048576, 12\).* fsync\(`
+	if !regexp.MustCompile(want).Match(trace) {
+		t.Errorf("the trace does not match %s:\n%s", want, trace)
 	}
 }
 

@@ -15,6 +15,10 @@ import (
 	"slices"
 )
 
+// MaxSyncBytes is the most that is written between two syncs. A failed sync can affect only that
+// much of a file's end; see [RewriteEnd].
+const MaxSyncBytes = 1 << 20
+
 // Line returns data with its checksum and a line end.
 func Line(data []byte) []byte {
 	sum := checksum(data)
@@ -81,7 +85,7 @@ func CreateFile(path string, data []byte) error {
 	err := AppendFile(path, data)
 	for _, name := range []string{dir, filepath.Dir(dir)} {
 		if opened, err := os.Open(name); err == nil {
-			opened.Sync() // Windows does not support this.
+			opened.Sync() // Some file systems cannot sync a directory.
 			opened.Close()
 		}
 	}
@@ -98,8 +102,35 @@ func AppendFile(path string, data []byte) error {
 	return writeAndSync(file, data)
 }
 
+// writeAndSync syncs even without data, for the sake of earlier writes.
 func writeAndSync(file *os.File, data []byte) error {
-	if _, err := file.Write(data); err != nil {
+	for {
+		n, err := file.Write(data[:min(len(data), MaxSyncBytes)])
+		if err != nil {
+			return err
+		}
+		if err := file.Sync(); err != nil || n == len(data) {
+			return err
+		}
+		data = data[n:]
+	}
+}
+
+// RewriteEnd returns when everything that a file seems to contain is on disk. A sync alone is not
+// enough: after a failed one, Linux keeps the data readable in its cache, but never writes it again.
+// The data cannot be cut off instead, because a backup may have copied it.
+func RewriteEnd(path string) error {
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	start := max(FileSize(path)-MaxSyncBytes, 0)
+	end, err := io.ReadAll(io.NewSectionReader(file, start, MaxSyncBytes))
+	if err != nil {
+		return err
+	}
+	if _, err := file.WriteAt(end, start); err != nil {
 		return err
 	}
 	return file.Sync()
