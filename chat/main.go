@@ -735,7 +735,7 @@ func (a api) pullFrom(address string) pullFunc {
 		if err != nil {
 			return nil, err
 		}
-		err = serve.DecodeStrictly(data, &events) // A newer peer's event must not lose a field here.
+		err = journal.Decode(data, &events) // A newer peer's event must not lose a field here.
 		return events, err
 	}
 }

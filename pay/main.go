@@ -462,7 +462,7 @@ func (s api) postTransfer(w http.ResponseWriter, r *http.Request, user string) e
 	if p.Code == "json-type" { // The decoder's own message is about a Go struct tag.
 		const example = `{"from":"a","to":"b","amount":{"amount":"5000","currency":"KRW"}}`
 		return serve.Errorf(400, p.Code,
-			"a field has the wrong type; put an amount in quotes, as in %s", example)
+			"a field is malformed; write an amount as plain digits in quotes, as in %s", example)
 	}
 	return err
 }
@@ -475,8 +475,6 @@ func (s api) post(w http.ResponseWriter, r *http.Request, user string, cmd comma
 		return serve.Errorf(400, "idempotency-key-missing", "the header Idempotency-Key is missing")
 	case len(keys) > 1 || !keyPattern.MatchString(keys[0]):
 		return serve.Errorf(400, "idempotency-key-invalid", "send one key that matches %s", keyPattern)
-	case r.Header.Get("If-Match") != "":
-		return serve.Errorf(400, "if-match-invalid", "If-Match is not supported")
 	}
 	if err := serve.ReadJSON(r, cmd); err != nil {
 		return err

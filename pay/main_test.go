@@ -65,7 +65,7 @@ func TestAPI(t *testing.T) {
 		{"minji", "c", "/transfers", pay(wallet, "shop", -1), 400, "request-invalid"},
 		{"minji", "c", "/transfers", pay(wallet, wallet, 30), 400, "legs-invalid"},
 		{"minji", "c", "/transfers", `{"hold":true}`, 400, "json-unknown-field"},
-		{"minji", "c", "/transfers", `{"hold":true,"amount":{"amount":"x"}}`, 400, "json-type"},
+		{"minji", "c", "/transfers", `{"amount":{"amount":"x"}}`, 400, "json-type"},
 	})
 	body, _ := s.send(t, step{"minji", "c", "/transfers", pay(wallet, "shop", 30), 201, `"amount":"30"`})
 	var paid struct{ ID string }
@@ -161,7 +161,10 @@ func TestMalformedRequestsDoNotUseUpTheKey(t *testing.T) {
 	}
 	s.check(t, []step{
 		{"minji", "c", "/transfers", valid + "{}", 400, "json-syntax"},
-		{"minji", "c", "/transfers", `{"amount":{"amount":1}}`, 400, "put an amount in quotes"},
+		{"minji", "c", "/transfers", `{"amount":{"amount":1}}`, 400, "digits in quotes"},
+		{"minji", "c", "/transfers", strings.Replace(valid, `"1"`, `"+5"`, 1), 400, "json-type"},
+		{"minji", "c", "/transfers", strings.Replace(valid, `"1"`, `"010"`, 1), 400, "json-type"},
+		{"minji", "c", "/transfers", strings.Replace(valid, `"1"`, `"1","AMOUNT":"9"`, 1), 400, "duplicate"},
 		{"minji", "c", "/transfers", "\"\xff\"", 400, "json-encoding"},
 		{"minji", "c", "/transfers", strings.Repeat(" ", maxBodyBytes+1), 413, "body-too-large"},
 		{"minji", "c", "/transfers?dry_run=1", valid, 400, "query-invalid"},
@@ -177,7 +180,6 @@ func TestMalformedRequestsDoNotUseUpTheKey(t *testing.T) {
 	}{
 		{"Idempotency-Key", "second", 400, "idempotency-key-invalid"},
 		{"X-User", "admin", 400, "user-invalid"},
-		{"If-Match", `"1"`, 400, "if-match-invalid"},
 		{"Content-Type", "text/plain", 415, "content-type"},
 		{"Host", "localhost.example", 421, "host-not-loopback"},
 	} {

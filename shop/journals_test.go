@@ -1,12 +1,13 @@
 package shop
 
 import (
-	"dongne/internal/journal"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"dongne/internal/journal"
 )
 
 func TestFeatureJournalRejectsNames(t *testing.T) {

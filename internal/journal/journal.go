@@ -77,7 +77,7 @@ func (j *Journal[T]) Add(record T) error {
 	if err := j.dir.Err(); err != nil {
 		return err
 	}
-	if err := newDecoder(j.apply).decodeAndApply(data); err != nil {
+	if err := decodeAndApply(data, j.apply); err != nil {
 		err = fmt.Errorf("a record for %s was not stored: %w", j.file.Name(), err)
 		if errors.Is(err, errPanic) {
 			j.dir.fail(err)

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"log/slog"
@@ -116,9 +117,9 @@ func TestUnreadableRecordStopsTheDirectory(t *testing.T) {
 	for data, want := range map[string]string{
 		`{"Newer":1}`: `at byte 12: json: unknown field "Newer"`,
 		`{"Old":"1"}`: "cannot unmarshal",
-		``:            "EOF",
-		`{"Old":`:     "EOF",
-		`{}{}`:        "more than one JSON value",
+		``:            "unexpected end",
+		`{"Old":`:     "unexpected end",
+		`{}{}`:        "after top-level value",
 	} {
 		dir := NewDir(t.TempDir(), slog.New(slog.DiscardHandler))
 		defer dir.Close()
@@ -127,6 +128,23 @@ func TestUnreadableRecordStopsTheDirectory(t *testing.T) {
 		_, err := Open(dir, "a", func(struct{ Old int }) {})
 		wantError(t, err, want)
 		wantError(t, dir.Err(), want)
+	}
+}
+
+// The defaults of encoding/json/v2 would reject each of these values, or leave its field empty.
+func TestRecordsKeepTheirFirstSemantics(t *testing.T) {
+	type record struct {
+		Text  string
+		Line  json.RawMessage
+		Wait  time.Duration
+		Bytes [2]byte
+	}
+	const line = `{"a":1,"a":"\ud83d"}`
+	path := newPath(t)
+	must(t, CreateFile(path, Line([]byte(`{"text":"a","Line":`+line+`,"Wait":5,"Bytes":[1,2]}`))))
+	want := []record{{"a", json.RawMessage(line), 5, [2]byte{1, 2}}}
+	if diff := cmp.Diff(want, mustStart[record](t, path).records); diff != "" {
+		t.Errorf("the records (-want +got):\n%s", diff)
 	}
 }
 

@@ -1,8 +1,8 @@
 package journal
 
 import (
-	"bytes"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"runtime/debug"
@@ -24,12 +24,11 @@ func skipNone([]byte) bool { return false }
 
 func read[T any](path string, maxBytes int64, visit func(T), skip func([]byte) bool) (int64, error) {
 	var end int64
-	records := newDecoder(visit)
 	err := EachLine(path, 0, maxBytes, func(line []byte) (err error) {
 		if data := Parse(line); data == nil {
 			err = errChecksum
 		} else if !skip(data) {
-			err = records.decodeAndApply(data)
+			err = decodeAndApply(data, visit)
 		}
 		if err != nil {
 			return fmt.Errorf("cannot read %s at byte %d: %w", path, end, err)
@@ -40,41 +39,24 @@ func read[T any](path string, maxBytes int64, visit func(T), skip func([]byte) b
 	return end, err
 }
 
-// A decoder treats the records of a file as one stream of JSON, so that it can reuse its buffers.
-type decoder[T any] struct {
-	apply func(T)
-	json  *json.Decoder
-	input bytes.Buffer
-	end   int64 // of the stream so far
-}
+// storedJSON has the semantics of encoding/json, which writes the records. The defaults of version 2
+// would reject some of them.
+var storedJSON = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.RejectUnknownMembers(true))
 
-// newDecoder rejects unknown fields, so an older program stops at newer data instead of misreading it.
-func newDecoder[T any](apply func(T)) *decoder[T] {
-	d := &decoder[T]{apply: apply}
-	d.json = json.NewDecoder(&d.input)
-	d.json.DisallowUnknownFields()
-	return d
-}
+// Decode decodes a record. It fails for an unknown field, so an older program stops at newer data
+// instead of misreading it.
+func Decode(data []byte, record any) error { return json.Unmarshal(data, record, storedJSON) }
 
-// decodeAndApply must not be called again after an error.
-func (d *decoder[T]) decodeAndApply(data []byte) (err error) {
-	data = bytes.TrimSpace(data)
-	d.input.Write(data)
-	d.input.WriteByte('\n') // A number must not run into the next record.
-	d.end += int64(len(data)) + 1
+func decodeAndApply[T any](data []byte, apply func(T)) (err error) {
 	var record T
-	if err := d.json.Decode(&record); err != nil {
+	if err := Decode(data, &record); err != nil {
 		return err
 	}
-	if d.json.InputOffset() < d.end-1 {
-		return errors.New("the line has more than one JSON value")
-	}
-
 	defer func() {
 		if value := recover(); value != nil {
 			err = fmt.Errorf("%w: %v\n%s", errPanic, value, debug.Stack())
 		}
 	}()
-	d.apply(record)
+	apply(record)
 	return nil
 }

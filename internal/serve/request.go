@@ -1,11 +1,11 @@
 package serve
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -135,29 +135,29 @@ func ReadJSON(r *http.Request, value any) error {
 	case !utf8.Valid(body):
 		return Errorf(400, "json-encoding", "the body is not UTF-8")
 	}
-	strictErr := DecodeStrictly(body, value)
-	if strictErr == nil {
+	err = DecodeStrictly(body, value)
+	_, isSyntax := errors.AsType[*jsontext.SyntacticError](err)
+	switch {
+	case err == nil:
 		return nil
+	case isSyntax:
+		return Errorf(400, "json-syntax", "the body is not valid JSON: %v", err)
+	case errors.Is(err, json.ErrUnknownName):
+		return Errorf(400, "json-unknown-field", "%v", err)
 	}
-	if !json.Valid(body) {
-		return Errorf(400, "json-syntax", "the body is not valid JSON")
-	}
-	// An unknown field has no error type. If a lenient decoder accepts the body, that was the cause.
-	if err := json.Unmarshal(body, value); err != nil {
-		return Errorf(400, "json-type", "%v", err)
-	}
-	return Errorf(400, "json-unknown-field", "%v", strictErr)
+	return Errorf(400, "json-type", "%v", err)
 }
 
-// DecodeStrictly is like json.Unmarshal, but rejects unknown fields, so that none is ignored.
-func DecodeStrictly(data []byte, value any) error {
-	if err := json.Unmarshal(data, new(json.RawMessage)); err != nil {
-		return fmt.Errorf("not one JSON value: %w", err)
-	}
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.DisallowUnknownFields()
-	return decoder.Decode(value)
-}
+var requestJSON = json.JoinOptions(
+	json.RejectUnknownMembers(true),
+	json.MatchCaseInsensitiveNames(true),
+	jsonv1.MatchCaseSensitiveDelimiter(true), // Otherwise "bo_dy" would match "body".
+	jsontext.AllowInvalidUTF8(true),          // JavaScript's slice can leave half of an emoji.
+)
+
+// DecodeStrictly decodes a client's JSON, whose names can be in any case. It fails for an unknown or
+// repeated field, so that none is ignored.
+func DecodeStrictly(data []byte, value any) error { return json.Unmarshal(data, value, requestJSON) }
 
 // ComposeHangul joins Hangul letters into syllables, so that equal texts from clients compare as
 // equal. A macOS file name can have 책 as the three letters ㅊ, ㅐ and ㄱ. The arithmetic is from the

@@ -122,7 +122,11 @@ func TestReadJSON(t *testing.T) {
 		`{}{}`:                                     "json-syntax",
 		`{"other":1}`:                              "json-unknown-field",
 		`{"text":1}`:                               "json-type",
-		`{"other":1,"text":1}`:                     "json-type",
+		`{"TEXT":"a"}`:                             `"a"`,
+		`{"text":"\ud83d"}`:                        "\"\uFFFD\"",
+		`{"te_xt":"a"}`:                            "json-unknown-field",
+		`{"text":"a","text":"b"}`:                  "json-syntax",
+		`{"text":"a","TEXT":"b"}`:                  "json-syntax",
 	} {
 		post("Application/JSON; charset=utf-8", strings.NewReader(body), want)
 	}
