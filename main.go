@@ -12,6 +12,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"os/signal"
@@ -104,7 +105,7 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 	if flags.isShop && flags.isDemo {
 		return errors.New("use either -shop or -demo")
 	}
-	if flags.isDemo && !serve.IsLoopback(addr) {
+	if flags.isDemo && !shop.IsLoopback(addr) {
 		return fmt.Errorf("-demo gives money to anyone, so HOST must be loopback, not %s", addr)
 	}
 	if flags.isShop && config.Backup == "" { // Without one, a start would accept an older journal.
@@ -123,6 +124,7 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 	if err != nil {
 		return err
 	}
+	slog.SetDefault(g.Log) // The client in net/http prints its warnings there.
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
 	return g.Run(ctx, listener, func(mux *http.ServeMux) error {

@@ -120,6 +120,7 @@ type record struct {
 }
 
 type service struct {
+	access  serve.Access // without USER_HEADER, because no proxy names the user here
 	admin   string
 	rounds  int // hashRounds, except in tests
 	key     ed25519.PrivateKey
@@ -568,8 +569,7 @@ func (s *service) withSession(handle sessionHandler) serve.HandlerFunc {
 	}
 }
 
-// withOperator admits the administrator. A request through a proxy can look like a local one, so
-// it admits a local developer without a token only while there is no administrator.
+// withOperator admits the administrator's token, and anyone whom access admits.
 func (s *service) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
 	withToken := s.withSession(func(w http.ResponseWriter, r *http.Request, current *session) error {
 		if current.User != s.admin {
@@ -578,13 +578,10 @@ func (s *service) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
 		return handle(w, r)
 	})
 	return func(w http.ResponseWriter, r *http.Request) error {
-		s.mu.Lock()
-		hasAdmin := s.users[s.admin] != nil
-		s.mu.Unlock()
-		if serve.IsFromGateway(r) || (!hasAdmin && serve.IsLocal(r)) {
-			return serve.Access{Admin: s.admin}.WithOperator(handle)(w, r)
+		if serve.HasToken(r) {
+			return withToken(w, r)
 		}
-		return withToken(w, r)
+		return s.access.WithOperator(handle)(w, r)
 	}
 }
 
@@ -705,7 +702,6 @@ func (s *service) publicKeys(w http.ResponseWriter, _ *http.Request) error {
 }
 
 func (s *service) routes() []serve.Route {
-	internal := serve.Access{Admin: s.admin} // The shop has no token, so it sends X-User.
 	return []serve.Route{
 		{Pattern: "POST /signup", Handle: s.signUp},
 		{Pattern: "POST /login", Handle: s.logIn},
@@ -718,7 +714,7 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "DELETE /users/{user}/disabled", Handle: s.withSession(s.setBan)},
 		{Pattern: "GET /userinfo", Handle: s.withSession(s.userInfo)},
 		{Pattern: "GET /authz/auth-request", Handle: s.withSession(s.authRequest)},
-		{Pattern: "GET /authz/users/{user}", Handle: internal.WithAdmin(s.getBan)},
+		{Pattern: "GET /authz/users/{user}", Handle: s.access.WithAdmin(s.getBan)}, // for the shop
 		{Pattern: "GET /.well-known/jwks.json", Handle: s.publicKeys},
 		serve.DebugRoute(s.withOperator),
 	}
@@ -728,6 +724,7 @@ func (s *service) routes() []serve.Route {
 func openService(dir *journal.Dir, admin string) (*service, error) {
 	s := &service{
 		admin:    admin,
+		access:   serve.Access{Admin: admin},
 		rounds:   hashRounds,
 		hashing:  make(chan struct{}, maxHashing),
 		users:    map[string]*user{},
@@ -789,6 +786,10 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	if err != nil {
 		return err
 	}
+	s.access.Key, err = serve.OpenKey(dir)
+	if err != nil {
+		return err
+	}
 	if err := s.setUpAdmin(getenv("ADMIN_PASSWORD")); err != nil {
 		return fmt.Errorf("cannot use ADMIN and ADMIN_PASSWORD: %w", err)
 	}
@@ -796,8 +797,8 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 		log.Warn("there is no administrator, because no user has the login in ADMIN")
 	}
 
-	handler := serve.Handler(log, openapi, maxBodyBytes, s.routes())
-	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
-	err = serve.ListenUntil(dir.Watch(ctx), log, server)
-	return errors.Join(err, serve.Shutdown(server), dir.Err())
+	handler := serve.Handler(openapi, maxBodyBytes, s.routes())
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	err = serve.ListenUntil(ctx, log, dir, server)
+	return errors.Join(err, serve.Shutdown(server))
 }

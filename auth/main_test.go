@@ -324,29 +324,26 @@ func TestManyUsers(t *testing.T) {
 	check(open(t, dir))
 }
 
-// A proxy that does not show itself sends the same request as a local developer.
-func TestProfilesNeedTheAdministratorOnceThereIsOne(t *testing.T) {
+func TestProfilesNeedTheKeyOrTheAdministrator(t *testing.T) {
 	s := open(t, t.TempDir())
-	wantLocal := func(want int) {
-		t.Helper()
+	s.access.Key.Secret = "secret"
+	for key, want := range map[string]int{"secret": 200, "wrong": 401, "": 401} {
 		r, w := httptest.NewRequest("GET", "http://localhost/debug/vars", nil), httptest.NewRecorder()
 		r.RemoteAddr = "127.0.0.1:1"
 		r.Header.Set("X-User", "admin")
-		serve.Handler(testLog(t), openapi, maxBodyBytes, s.routes()).ServeHTTP(w, r)
+		r.SetBasicAuth("admin", key)
+		serve.Handler(openapi, maxBodyBytes, s.routes()).ServeHTTP(w, r)
 		if w.Code != want {
-			t.Errorf("a local GET /debug/vars = %d, want %d", w.Code, want)
+			t.Errorf("a local GET /debug/vars with the key %q = %d, want %d", key, w.Code, want)
 		}
 	}
-	wantLocal(200)
-	send(s, "GET /debug/vars", "", "").want(t, 401)
 
 	must(t, s.setUpAdmin(password))
-	wantLocal(401)
 	send(s, "GET /debug/vars", logIn(t, s).Access, "").want(t, 403)
 	admin := send(s, "POST /login", "", credentials("admin", password))
 	send(s, "GET /debug/vars", admin.Access, "").want(t, 200)
-	s.listener = &net.UnixAddr{} // The gateway must name the user.
-	send(s, "GET /debug/vars", admin.Access, "").want(t, 401)
+	s.listener = &net.UnixAddr{} // Without a token, the gateway must name the user.
+	send(s, "GET /debug/vars", "", "").want(t, 401)
 }
 
 func TestReservedLoginsLookTaken(t *testing.T) {
@@ -1058,7 +1055,7 @@ func send(s testService, route, token, body string) response {
 	w := httptest.NewRecorder()
 	var out strings.Builder
 	log := slog.New(slog.NewJSONHandler(&out, nil))
-	s.dir.Gate(serve.Handler(log, openapi, maxBodyBytes, s.routes())).ServeHTTP(w, r)
+	serve.Wrap(log, s.dir, serve.Handler(openapi, maxBodyBytes, s.routes())).ServeHTTP(w, r)
 	got := response{status: w.Code, text: fmt.Sprint(w.Header(), w.Body), log: out.String()}
 	json.Unmarshal(w.Body.Bytes(), &got)
 	return got

@@ -30,6 +30,7 @@ import (
 	"net/url"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -474,7 +475,8 @@ func (a api) create(w http.ResponseWriter, r *http.Request, e event) error {
 	return serve.WriteJSON(w, 201, stored.change())
 }
 
-func hasCapitals(name string) bool { return name != strings.ToLower(name) }
+// loginPattern matches the names that can be auth's logins.
+var loginPattern = regexp.MustCompile(`^[a-z0-9._-]{1,64}$`)
 
 func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) error {
 	var body struct {
@@ -487,7 +489,6 @@ func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) err
 	members := append(body.Members, user)
 	slices.Sort(members)
 	members = slices.Compact(members)
-	isInvalid := func(member string) bool { return !serve.UserPattern.MatchString(member) }
 	switch {
 	case body.Kind != "group":
 		return serve.Errorf(400, "request-invalid", "kind must be group")
@@ -495,13 +496,15 @@ func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) err
 		return serve.Errorf(400, "request-invalid", "name exceeds %d bytes", maxNameBytes)
 	case len(members) > maxMembers:
 		return serve.Errorf(400, "request-invalid", "a room has at most %d members", maxMembers)
-	case slices.ContainsFunc(members, isInvalid):
-		return serve.Errorf(400, "request-invalid", "each member must match %s", serve.UserPattern)
-	case !hasCapitals(user) && slices.ContainsFunc(members, hasCapitals):
-		// Auth's logins are lowercase, so this member would never see the room. If the creator's name
-		// has capitals too, the names do not come from auth.
-		member := members[slices.IndexFunc(members, hasCapitals)]
-		return serve.Errorf(400, "request-invalid", "write the login %q in lowercase", member)
+	}
+	for _, member := range members {
+		if !serve.UserPattern.MatchString(member) {
+			return serve.Errorf(400, "request-invalid", "each member must match %s", serve.UserPattern)
+		}
+		// The gateway's users come from auth, so this member would never see the room.
+		if serve.IsFromGateway(r) && member != user && !loginPattern.MatchString(member) {
+			return serve.Errorf(400, "request-invalid", "%q is not a login in lowercase", member)
+		}
 	}
 
 	created := &room{Kind: body.Kind, Name: body.Name, Owner: user, Members: members}
@@ -740,11 +743,27 @@ func (a api) pullFrom(address string) pullFunc {
 	}
 }
 
+// printWelcome shows how to use the access key. It prints the key itself only to a terminal, because
+// other people may read a log.
+func printWelcome(url string, key serve.Key) {
+	path, _ := filepath.Abs(key.Path)
+	readKey := "$(cat '" + strings.ReplaceAll(path, "'", `'\''`) + "')"
+	output, err := os.Stderr.Stat()
+	if err == nil && output.Mode()&os.ModeCharDevice != 0 {
+		fmt.Fprintf(os.Stderr, "Open %s/#key=%s\n", url, key.Secret)
+	} else {
+		fmt.Fprintf(os.Stderr, "Open the link that this prints: echo \"%s/#key=%s\"\n", url, readKey)
+	}
+	fmt.Fprintf(os.Stderr, "Or call the API: curl -u \"anna:%s\" '%s/rooms'\n", readKey, url)
+}
+
+var nodePattern = regexp.MustCompile(`^[\w.-]{1,64}$`)
+
 // run loads the data, follows the peers, and serves requests until ctx is canceled or a write fails.
 func run(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
 	name := cmp.Or(getenv("NODE_ID"), "n1")
-	if !serve.UserPattern.MatchString(name) {
-		return fmt.Errorf("NODE_ID must match %s", serve.UserPattern)
+	if !nodePattern.MatchString(name) {
+		return fmt.Errorf("NODE_ID must match %s", nodePattern)
 	}
 	entries := strings.Fields(strings.ReplaceAll(getenv("PEERS"), ",", " "))
 	secret := getenv("PEER_SECRET")
@@ -760,13 +779,17 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 		return err
 	}
 	defer dir.Close()
+	access, err := serve.OpenAccess(getenv, dir)
+	if err != nil {
+		return err
+	}
 	n := newNode(name)
 	if err := n.open(dir); err != nil {
 		return err
 	}
 
 	ctx = dir.Watch(ctx) // Closing dir cancels it too, which stops follow.
-	a := api{node: n, Access: serve.ReadAccess(getenv), running: ctx, peerSecret: secret}
+	a := api{node: n, Access: access, running: ctx, peerSecret: secret}
 	for _, entry := range entries {
 		peerName, address, _ := strings.Cut(entry, "=")
 		base, err := url.Parse(address)
@@ -778,8 +801,14 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 		go n.follow(ctx, p, log)
 	}
 
-	handler := serve.Handler(log, openapi, maxBodyBytes, a.routes())
-	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
-	err = serve.ListenUntil(ctx, log, server)
-	return errors.Join(err, serve.Shutdown(server), dir.Err())
+	listener, err := serve.Listen(serve.Addr(getenv, defaultPort))
+	if err != nil {
+		return err
+	}
+	if listener.Addr().Network() == "tcp" && access.UserHeader == "" {
+		printWelcome(serve.URL(listener), access.Key)
+	}
+	server := &http.Server{Handler: serve.Handler(openapi, maxBodyBytes, a.routes())}
+	err = serve.Until(ctx, log, dir, server, listener)
+	return errors.Join(err, serve.Shutdown(server))
 }

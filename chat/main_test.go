@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -56,7 +57,6 @@ func TestAPI(t *testing.T) {
 		{"POST /rooms", "minji", `{"kind":"group","name":"new"}`, 201, `"members":\["minji"\]`},
 		{"POST /rooms", "minji", `{"kind":"direct"}`, 400, "request-invalid"},
 		{"POST /rooms", "minji", `{"kind":"group","members":["a b"]}`, 400, "request-invalid"},
-		{"POST /rooms", "minji", `{"kind":"group","members":["Anna"]}`, 400, "lowercase"},
 		{"POST /rooms", "aB3", `{"kind":"group","members":["Xy7"]}`, 201, `\["Xy7","aB3"\]`},
 		{"GET /rooms?limit=1", "minji", "", 200, `"new".*"next"`},
 		{"GET /rooms", "sujin", "", 200, `"items":\[\]`},
@@ -746,7 +746,7 @@ func TestHealthAndLogShowAnOutage(t *testing.T) {
 				return nil, fmt.Errorf("dial %s: %w", r.URL.Host, errors.New("refused"))
 			}
 			response := httptest.NewRecorder()
-			serve.Handler(log, nil, maxBodyBytes, remote.routes()).ServeHTTP(response, r)
+			serve.Wrap(log, journal.NewDir("", log), serve.Handler(nil, maxBodyBytes, remote.routes())).ServeHTTP(response, r)
 			return response.Result(), nil
 		})
 		local.peers = []*peer{{Name: "n2", pull: local.pullFrom("http://private/gossip")}, {Name: "n3"}}
@@ -1002,6 +1002,33 @@ func (w addrWriter) Write(line []byte) (int, error) {
 	return len(line), err
 }
 
+func TestOnlyTheGatewaysMembersMustBeLogins(t *testing.T) {
+	a := open(t, t.TempDir())
+	for _, test := range []struct {
+		user, member       string
+		alone, withGateway int
+	}{
+		{"bo", "anna", 201, 201},
+		{"bo", "Xy7Qk2", 201, 400},
+		{"anna@corp.example", "auth0|64f1c2", 201, 400},
+		{"bo", strings.Repeat("a", 65), 201, 400},
+		{"Fees", "anna", 201, 201}, // The shop can act under a name that is no login.
+		{"bo", "anna ", 400, 400},
+	} {
+		for addr, want := range map[net.Addr]int{&net.TCPAddr{}: test.alone, &net.UnixAddr{}: test.withGateway} {
+			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, addr)
+			body := fmt.Sprintf(`{"kind":"group","members":[%q]}`, test.member)
+			r := httptest.NewRequestWithContext(ctx, "POST", "/rooms", strings.NewReader(body))
+			r.Header = http.Header{"X-User": {test.user}, "Content-Type": {"application/json"}}
+			w := httptest.NewRecorder()
+			a.handler(t).ServeHTTP(w, r)
+			if w.Code != want {
+				t.Errorf("at a %T, %s invites %q and gets %d, want %d", addr, test.user, test.member, w.Code, want)
+			}
+		}
+	}
+}
+
 func TestRunBehindProxy(t *testing.T) {
 	env := map[string]string{"PORT": "0", "DATA_DIR": t.TempDir(), "USER_HEADER": "X-Login"}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -1041,11 +1068,12 @@ type testAPI struct {
 func open(t *testing.T, path string) testAPI {
 	n, dir := newNode("n1"), openDir(t, path)
 	must(t, n.open(dir))
-	return testAPI{api{node: n, running: t.Context()}, dir}
+	access := serve.Access{UserHeader: "X-User"}
+	return testAPI{api{node: n, Access: access, running: t.Context()}, dir}
 }
 
 func (a testAPI) handler(t *testing.T) http.Handler {
-	return a.dir.Gate(serve.Handler(testLog(t), openapi, maxBodyBytes, a.routes()))
+	return serve.Wrap(testLog(t), a.dir, serve.Handler(openapi, maxBodyBytes, a.routes()))
 }
 
 func publish(t *testing.T, a testAPI, e event) event {

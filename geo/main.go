@@ -149,7 +149,6 @@ func (r *region) measure() {
 
 // A dataset holds the regions of one upload. It never changes, so reading it needs no lock.
 type dataset struct {
-	number int64 // counts the uploads, from 1
 	byID   map[string]*region
 	ids    []string  // sorted
 	byArea []*region // smallest first; IDs break ties, so the file's order never matters
@@ -361,21 +360,16 @@ type service struct {
 
 	mu      sync.Mutex // allows one upload at a time; lookups do not wait for it
 	journal *journal.Journal[upload]
-	last    upload // the journal's last record, until its regions are active
-	stored  int64  // the number of its records
+	last    *upload // the journal's last record, until its regions are active
 }
 
-// apply does not parse the upload, because a start needs only the last one.
-func (s *service) apply(u upload) {
-	s.last = u
-	s.stored++
-}
+// apply does not parse the upload, because startup needs only the last one.
+func (s *service) apply(u upload) { s.last = &u }
 
 // activate replaces all regions in one step. The dataset must come from the last upload.
 func (s *service) activate(d *dataset) {
-	d.number = s.stored
 	s.active.Store(d)
-	s.last = upload{}
+	s.last = nil
 }
 
 // checkKept fails if next lacks one of these IDs, and d has it. Before the first upload, d is nil.
@@ -397,29 +391,27 @@ func (d *dataset) checkKept(next *dataset, ids []string) error {
 		lost[:min(10, len(lost))], len(lost))
 }
 
-// store writes a valid upload to the journal, activates it, and returns its number.
-func (s *service) store(u upload, keptIDs []string) (int64, error) {
+// store writes a valid upload to the journal, and activates it.
+func (s *service) store(u upload, keptIDs []string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d, err := u.parse()
 	if err != nil {
-		return 0, serve.Errorf(400, "dataset-invalid", "%v", err)
+		return serve.Errorf(400, "dataset-invalid", "%v", err)
 	}
 	if err := s.active.Load().checkKept(d, keptIDs); err != nil {
-		return 0, err
+		return err
 	}
 	if err := s.journal.Append(u); err != nil {
-		return 0, err
+		return err
 	}
 	s.activate(d)
-	return d.number, nil
+	return nil
 }
 
 func (s *service) routes() []serve.Route {
 	return []serve.Route{
-		{Pattern: "POST /datasets", Handle: s.WithAdmin(s.postDataset),
-			Query: "id name activate force keep"},
-		{Pattern: "GET /runs/{id}", Handle: s.getRun},
+		{Pattern: "POST /datasets", Handle: s.WithAdmin(s.postDataset), Query: "id name keep"},
 		{Pattern: "GET /lookup", Handle: s.lookup, Query: "lon lat"},
 		{Pattern: "GET /regions", Handle: s.listRegions, Query: "limit cursor"},
 		{Pattern: "GET /regions/{id}", Handle: s.getRegion},
@@ -433,38 +425,16 @@ var errNoDataset = serve.Errorf(404, "no-dataset", "upload borders with POST /da
 
 func (s *service) postDataset(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
-	switch {
-	case query.Get("id") == "" || query.Get("name") == "":
+	if query.Get("id") == "" || query.Get("name") == "" {
 		return serve.Errorf(400, "query-invalid", "id and name must each name a property in the file")
-	case query.Get("activate") != "true" || query.Get("force") != "true":
-		return serve.Errorf(400, "query-invalid",
-			"add activate=true and force=true to replace all regions")
-	case r.Header.Get("Content-Digest") != "":
-		return serve.Errorf(400, "digest-invalid", "Content-Digest is not supported")
 	}
-
 	body, err := serve.ReadBody(r)
 	if err != nil {
 		return err
 	}
 	keptIDs := strings.Split(query.Get("keep"), ",")
-	number, err := s.store(upload{string(body), query.Get("id"), query.Get("name")}, keptIDs)
-	if err != nil {
-		return err
-	}
-	return serve.WriteJSON(w, 202, object{"id": fmt.Sprint(number), "state": "done"})
-}
-
-// getRun reports the state of an upload. The API lets an upload continue in the background, so
-// clients poll this route. Here, every upload is done before it is acknowledged.
-func (s *service) getRun(w http.ResponseWriter, r *http.Request) error {
-	id := r.PathValue("id")
-	number, err := strconv.ParseInt(id, 10, 64)
-	d := s.active.Load()
-	if err != nil || d == nil || number < 1 || number > d.number {
-		return serve.Errorf(404, "unknown", "run %.100q does not exist", id)
-	}
-	return serve.WriteJSON(w, 200, object{"id": id, "state": "done"})
+	file := upload{string(body), query.Get("id"), query.Get("name")}
+	return serve.NoContent(w, s.store(file, keptIDs))
 }
 
 func (s *service) lookup(w http.ResponseWriter, r *http.Request) error {
@@ -534,13 +504,17 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 		return err
 	}
 	defer dir.Close()
+	access, err := serve.OpenAccess(getenv, dir)
+	if err != nil {
+		return err
+	}
 
-	s := &service{Access: serve.ReadAccess(getenv)}
+	s := &service{Access: access}
 	s.journal, err = journal.Open(dir, "journal", s.apply)
 	if err != nil {
 		return err
 	}
-	if s.stored > 0 {
+	if s.last != nil {
 		d, err := s.last.parse()
 		if err != nil {
 			return fmt.Errorf("cannot load the last upload: %w", err)
@@ -548,8 +522,8 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 		s.activate(d)
 	}
 
-	handler := serve.Handler(log, openapi, maxBodyBytes, s.routes())
-	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
-	err = serve.ListenUntil(dir.Watch(ctx), log, server)
-	return errors.Join(err, serve.Shutdown(server), dir.Err())
+	handler := serve.Handler(openapi, maxBodyBytes, s.routes())
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	err = serve.ListenUntil(ctx, log, dir, server)
+	return errors.Join(err, serve.Shutdown(server))
 }

@@ -22,7 +22,7 @@ import (
 	"dongne/internal/journal"
 )
 
-const uploadRoute = "POST /datasets?id=id&name=name&activate=true&force=true"
+const uploadRoute = "POST /datasets?id=id&name=name"
 
 // West has a lake, East has an island, and Town is drawn on top of East.
 const borders = `{"type":"FeatureCollection","features":[
@@ -47,24 +47,11 @@ func TestAPI(t *testing.T) {
 	s.check(uploadRoute, "", borders, 401, "unauthenticated")
 	s.check(uploadRoute, "minji", borders, 403, "scope-missing")
 	s.check(uploadRoute, "Admin", borders, 403, "scope-missing")
-	for _, query := range []string{
-		"name=name&activate=true&force=true",
-		"id=id&activate=true&force=true",
-		"id=id&name=name&force=true",
-		"id=id&name=name&activate=true",
-		"id=id&name=name&activate=false&force=true",
-		"id=id&name=name&activate=true&force=false",
-	} {
+	for _, query := range []string{"name=name", "id=id", "id=id&name=name&activate=false"} {
 		s.check("POST /datasets?"+query, "admin", borders, 400, "query-invalid")
 	}
-	withDigest := s.with("Content-Digest", "sha-256=:AA==:")
-	withDigest.check(uploadRoute, "admin", borders, 400, "digest-invalid")
 	s.check("GET /regions/w", "", "", 404, "no-dataset")
-	s.check(uploadRoute, "admin", "\uFEFF"+borders, 202, `"id":"1"`, `"state":"done"`)
-	s.check("GET /runs/0", "", "", 404, "unknown")
-	s.check("GET /runs/x", "", "", 404, "unknown")
-	s.check("GET /runs/1", "", "", 200, "done")
-	s.check("GET /runs/2", "", "", 404, "unknown")
+	s.check(uploadRoute, "admin", "\uFEFF"+borders, 204)
 	s.check("GET /regions/t", "", "", 200, "[[[5,1],[7,1],[7,3],[5,1]]]")
 	s.check("GET /regions/w", "", "", 200, "application/geo+json", `"Feature"`, "West", "[[1,1],")
 	s.check("GET /regions/e", "", "", 200, `"MultiPolygon"`, "[-179,90]")
@@ -111,7 +98,7 @@ func TestListRegions(t *testing.T) {
 	for i := range defaultPageSize + 1 { // Neither the file's order nor the area's is the IDs'.
 		features = append(features, box(fmt.Sprintf("r%03d", defaultPageSize-i), 0, 0, float64(i+1), 1))
 	}
-	s.check(uploadRoute, "admin", collection(features...), 202)
+	s.check(uploadRoute, "admin", collection(features...), 204)
 	s.beforeAndAfterRestart(func(s testServer) {
 		s.check("GET /regions", "", "", 200, `[{"layer":"neighbourhood","id":"r000"`, `"next":"r100"`)
 		s.check("GET /regions?cursor=r007&limit=2", "", "", 200, `"r007"`, `"r008"`, `"next":"r009"`)
@@ -127,7 +114,7 @@ func TestInvalidFileChangesNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := start(t)
 	const otherCRS = `"crs":{"properties":{"name":"EPSG:4162"}},`
-	s.check(uploadRoute, "admin", collection(box("old", 0, 0, 9, 9)), 202)
+	s.check(uploadRoute, "admin", collection(box("old", 0, 0, 9, 9)), 204)
 	for _, test := range []struct{ name, old, new string }{
 		{"no features", `"features"`, `"objects"`},
 		{"wrong type", `"FeatureCollection"`, `"Topology"`},
@@ -172,7 +159,6 @@ func TestInvalidFileChangesNothing(t *testing.T) {
 	s.beforeAndAfterRestart(func(s testServer) {
 		s.checkOwner(3, 3, "old")
 		s.check("GET /regions/w", "", "", 404, "unknown")
-		s.check("GET /runs/2", "", "", 404, "unknown")
 	})
 }
 
@@ -198,7 +184,7 @@ func TestValidFiles(t *testing.T) {
 		{`[-179,90]`, `[0,89],[180,90]`, "Town"},              // along the North Pole
 		{`[-179,90]`, `[-180,-90],[180,-90],[0,-89]`, "Town"}, // along the South Pole
 	} {
-		s.check(uploadRoute, "admin", strings.Replace(borders, test.old, test.new, 1), 202)
+		s.check(uploadRoute, "admin", strings.Replace(borders, test.old, test.new, 1), 204)
 		s.check("GET /lookup?lon=6&lat=1.5", "", "", 200, test.want)
 	}
 }
@@ -216,7 +202,7 @@ func TestSmallestRegionWins(t *testing.T) {
 		box("world", -90, -90, 90, 90),
 	}
 	for range 2 {
-		s.check(uploadRoute, "admin", collection(features...), 202)
+		s.check(uploadRoute, "admin", collection(features...), 204)
 		s = s.beforeAndAfterRestart(func(s testServer) {
 			s.checkOwner(2, 2, "b")
 			s.checkOwner(3, 3, "a")     // The areas are equal, so the lowest ID wins.
@@ -234,14 +220,14 @@ func TestSmallestRegionWins(t *testing.T) {
 func TestUploadReplacesAllRegions(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := start(t)
-	s.check(uploadRoute, "admin", borders, 202)
+	s.check(uploadRoute, "admin", borders, 204)
 	s.checkOwner(0, 0, "w") // A cache would now hold these responses.
 	s.check("GET /lookup?lon=9&lat=9", "", "", 200, "[]")
 	s.check("GET /regions/w", "", "", 200)
 	s.check("GET /regions/e", "", "", 200)
 
 	file := collection(box("w", 9, 9, 10, 10))
-	s.check(uploadRoute, "admin", file, 202)
+	s.check(uploadRoute, "admin", file, 204)
 	s = s.beforeAndAfterRestart(func(s testServer) {
 		s.checkOwner(9, 9, "w")
 		s.check("GET /lookup?lon=0&lat=0", "", "", 200, "[]")
@@ -250,8 +236,8 @@ func TestUploadReplacesAllRegions(t *testing.T) {
 	})
 
 	// An earlier file is a new upload, and so is the same file with other properties.
-	s.check(uploadRoute, "admin", borders, 202, `"id":"3"`)
-	s.check("POST /datasets?id=name&name=id&activate=true&force=true", "admin", borders, 202)
+	s.check(uploadRoute, "admin", borders, 204)
+	s.check("POST /datasets?id=name&name=id", "admin", borders, 204)
 	s.beforeAndAfterRestart(func(s testServer) {
 		s.check("GET /regions/West", "", "", 200, `"name":"w"`)
 	})
@@ -260,29 +246,28 @@ func TestUploadReplacesAllRegions(t *testing.T) {
 func TestUploadKeepsRegionsInUse(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := start(t)
-	s.check(uploadRoute+"&keep=w,other", "admin", borders, 202)
+	s.check(uploadRoute+"&keep=w,other", "admin", borders, 204)
 	onlyWest := collection(box("w", 9, 9, 10, 10))
 	s.check(uploadRoute+"&keep=w,e,other", "admin", onlyWest, 409, "regions-in-use", `[\"e\"] (1 in`)
 	s = s.beforeAndAfterRestart(func(s testServer) { s.check("GET /regions/e", "", "", 200) })
-	s.check(uploadRoute+"&keep=w,other", "admin", onlyWest, 202, `"id":"2"`)
+	s.check(uploadRoute+"&keep=w,other", "admin", onlyWest, 204)
 }
 
-// TestConcurrentUploads checks that lookups never see a gap, and that the last run stays active.
+// TestConcurrentUploads checks that lookups never see a gap, and that a restart keeps the winner.
 func TestConcurrentUploads(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := start(t)
-	s.check(uploadRoute, "admin", borders, 202)
-	runs := make([]string, 9)
+	s.check(uploadRoute, "admin", borders, 204)
 	var group sync.WaitGroup
-	for i := range runs {
+	for i := range 9 {
 		group.Go(func() {
-			runs[i] = s.check(uploadRoute, "admin", collection(box(fmt.Sprint(i), 0, 0, 1, 1)), 202)
+			s.check(uploadRoute, "admin", collection(box(fmt.Sprint(i), 0, 0, 1, 1)), 204)
 			s.check("GET /lookup?lon=0&lat=0", "", "", 200, "neighbourhood")
 		})
 	}
 	group.Wait()
-	last := slices.IndexFunc(runs, func(run string) bool { return strings.Contains(run, `"id":"10"`) })
-	s.beforeAndAfterRestart(func(s testServer) { s.checkOwner(0, 0, fmt.Sprint(last)) })
+	winner := s.check("GET /lookup?lon=0&lat=0", "", "", 200)
+	s.beforeAndAfterRestart(func(s testServer) { s.check("GET /lookup?lon=0&lat=0", "", "", 200, winner) })
 }
 
 // TestLargeDataset finds bugs that start above some number of uploads, regions or vertices.
@@ -307,7 +292,7 @@ func TestLargeDataset(t *testing.T) {
 		features = append(features, box(fmt.Sprint(n), x, y, x+1, y+1))
 	}
 	s := start(t)
-	s.check(uploadRoute, "admin", collection(features...), 202)
+	s.check(uploadRoute, "admin", collection(features...), 204)
 
 	s.beforeAndAfterRestart(func(s testServer) {
 		for n := 0; n < side*side; n += 63 { // This includes the last square.
@@ -322,22 +307,19 @@ func TestLargeDataset(t *testing.T) {
 			s.check(fmt.Sprintf("GET /lookup?lon=%g&lat=80.0000001", x-1.0/16), "", "", 200, "[]")
 		}
 		s.check("GET /regions/land", "", "", 200, coast.String())
-		s.check("GET /runs/1", "", "", 200, "done")
-		s.check(fmt.Sprint("GET /runs/", uploads+1), "", "", 200, "done")
-		s.check(fmt.Sprint("GET /runs/", uploads+2), "", "", 404, "unknown")
 	})
 }
 
 func TestSettings(t *testing.T) {
 	t.Chdir(t.TempDir())
-	s := start(t)
-	s.with("Host", "example.com").check(uploadRoute, "admin", borders, 421, "host-not-loopback")
+	s := startWith(t, func(name string) string { return map[string]string{"PORT": "0"}[name] })
+	s.check(uploadRoute, "admin", borders, 401, "data/geo/access-key")
 
 	env := map[string]string{"PORT": "0", "DATA_DIR": "other", "ADMIN": "bo", "USER_HEADER": "X-Name"}
 	s = startWith(t, func(name string) string { return env[name] }).with("Host", "example.com")
 	s.check(uploadRoute, "bo", borders, 401, "unauthenticated")
 	s.with("X-Name", "admin").check(uploadRoute, "bo", borders, 403, "scope-missing")
-	s.with("X-Name", "bo").check(uploadRoute, "", borders, 202)
+	s.with("X-Name", "bo").check(uploadRoute, "", borders, 204)
 	s.checkOwner(0, 0, "w")
 }
 
@@ -442,8 +424,8 @@ func TestRestart(t *testing.T) {
 	const path = defaultDir + "/journal"
 	t.Chdir(t.TempDir())
 	s := start(t)
-	s.check(uploadRoute, "admin", borders, 202, "done")
-	s.check(uploadRoute, "admin", strings.Replace(borders, "Town", "City", 1), 202, "done")
+	s.check(uploadRoute, "admin", borders, 204)
+	s.check(uploadRoute, "admin", strings.Replace(borders, "Town", "City", 1), 204)
 	s.stop()
 
 	s = start(t)
@@ -455,11 +437,11 @@ func TestRestart(t *testing.T) {
 	must(t, os.WriteFile(path, data[:len(data)-10], 0o600)) // a torn last record
 	s = start(t)
 	s.check("GET /lookup?lon=6&lat=1.5", "", "", 200, "Town")
-	s.check(uploadRoute, "admin", borders, 202, `"id":"2"`)
+	s.check(uploadRoute, "admin", borders, 204)
 	s.stop()
 
 	s = start(t)
-	s.check("GET /runs/2", "", "", 200, "done")
+	s.checkOwner(0, 0, "w")
 	s.stop()
 
 	must(t, os.WriteFile(path, journal.Line([]byte(`{"File":"{}"}`)), 0o600))
@@ -494,7 +476,9 @@ type testServer struct {
 	headers [][2]string // names and values for each request
 }
 
-func testEnv(name string) string { return map[string]string{"PORT": "0"}[name] }
+func testEnv(name string) string {
+	return map[string]string{"PORT": "0", "USER_HEADER": "X-User"}[name]
+}
 
 func start(t *testing.T) testServer {
 	t.Helper()

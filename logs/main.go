@@ -635,15 +635,19 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 		return err
 	}
 	defer dir.Close()
+	access, err := serve.OpenAccess(getenv, dir)
+	if err != nil {
+		return err
+	}
 
 	lines := &store{dir: dir, fileBytes: fullFileBytes}
 	if err := lines.load(); err != nil {
 		return err
 	}
-	s := &service{serve.ReadAccess(getenv), lines}
+	s := &service{access, lines}
 
-	handler := serve.Handler(log, openapi, maxBodyBytes, s.routes())
-	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
-	err = serve.ListenUntil(dir.Watch(ctx), log, server)
-	return errors.Join(err, serve.Shutdown(server), dir.Err())
+	handler := serve.Handler(openapi, maxBodyBytes, s.routes())
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	err = serve.ListenUntil(ctx, log, dir, server)
+	return errors.Join(err, serve.Shutdown(server))
 }

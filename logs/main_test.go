@@ -215,7 +215,7 @@ func TestIndexHoldsManyWords(t *testing.T) {
 func openService(t *testing.T, dir string) *service {
 	s := &store{dir: openDir(t, dir), fileBytes: 500}
 	must(t, s.load())
-	return &service{Admin: "admin", store: s}
+	return &service{UserHeader: "X-User", Admin: "admin", store: s}
 }
 
 func findLines(t *testing.T, s *service, query string) []entry {
@@ -536,14 +536,13 @@ func TestSettings(t *testing.T) {
 	c.with("X-Login", "kim").wantIDs("", "0")
 	c.with("X-User", "kim").want("GET /search", "", 401, "unauthenticated")
 
-	c, _ = start(t)
-	c.wantIDs("", "")
-	c.with("Host", "shop.example").want("GET /search", "", 421, "host-not-loopback")
+	c, _ = start(t, "USER_HEADER=")
+	c.want("GET /search", "", 401, "data/logs/access-key")
 }
 
 // testEnv returns an environment with a free port and the given settings, such as ADMIN=kim.
 func testEnv(settings ...string) func(string) string {
-	env := map[string]string{"PORT": "0"}
+	env := map[string]string{"PORT": "0", "USER_HEADER": "X-User"}
 	for _, setting := range settings {
 		name, value, _ := strings.Cut(setting, "=")
 		env[name] = value
@@ -659,8 +658,8 @@ func callDirectly(t *testing.T, s *service, request, body string) *httptest.Resp
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-User", "admin")
 	response := httptest.NewRecorder()
-	handler := serve.Handler(testLog(t), openapi, maxBodyBytes, s.routes())
-	s.store.dir.Gate(handler).ServeHTTP(response, r)
+	handler := serve.Handler(openapi, maxBodyBytes, s.routes())
+	serve.Wrap(testLog(t), s.store.dir, handler).ServeHTTP(response, r)
 	return response
 }
 

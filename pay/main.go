@@ -85,7 +85,7 @@ func main() {
 var (
 	currencies     = []string{"EUR", "GBP", "JPY", "KRW", "USD"}
 	newIDPattern   = regexp.MustCompile(`^[A-Za-z0-9][\w.:-]{0,63}$`)
-	accountPattern = regexp.MustCompile(`^[\w.:-]{1,73}$`) // A wallet's ID can be longer.
+	accountPattern = regexp.MustCompile(`^[!-~]{1,264}$`) // A wallet's ID contains its user's name.
 	keyPattern     = regexp.MustCompile(`^[!-~]{1,255}$`)
 )
 
@@ -540,6 +540,10 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 		return err
 	}
 	defer dir.Close()
+	access, err := serve.OpenAccess(getenv, dir)
+	if err != nil {
+		return err
+	}
 
 	slots, err := openFileLog(dir)
 	if err != nil {
@@ -548,27 +552,31 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	if slots.isMoved {
 		return fmt.Errorf(`"pay init" has moved the ledger in %s to etcd; set ETCD`, dir.Path)
 	}
-	access := serve.ReadAccess(getenv)
 	l := newLedger(slots, access.Admin)
 	if err := l.catchUp(); err != nil {
 		return fmt.Errorf("cannot read the journal in %s: %w", dir.Path, err)
 	}
 
-	handler := serve.Handler(log, openapi, maxBodyBytes, api{access, l}.routes())
-	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
-	err = serve.ListenUntil(dir.Watch(ctx), log, server)
-	return errors.Join(err, serve.Shutdown(server), dir.Err())
+	handler := serve.Handler(openapi, maxBodyBytes, api{access, l}.routes())
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	err = serve.ListenUntil(ctx, log, dir, server)
+	return errors.Join(err, serve.Shutdown(server))
 }
 
 // The rest of this file is only for the setting ETCD.
 
-// runOnEtcd is like run, but stops if etcd loses data. It writes no file, so it needs no lock.
+// runOnEtcd is like run, but stops if etcd loses data. It has no journal, so it needs no lock.
 func runOnEtcd(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
 	etcd, err := newEtcdClient(getenv)
 	if err != nil {
 		return err
 	}
-	if err := checkMoved(cmp.Or(getenv("DATA_DIR"), defaultDir)); err != nil {
+	dir := journal.NewDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
+	if err := checkMoved(dir.Path); err != nil {
+		return err
+	}
+	access, err := serve.OpenAccess(getenv, dir)
+	if err != nil {
 		return err
 	}
 	marks, err := etcd.count(ledgerMark.Key, slotKey(0))
@@ -578,7 +586,6 @@ func runOnEtcd(ctx context.Context, getenv func(string) string, log *slog.Logger
 	if marks == 0 {
 		return errors.New(`etcd has no ledger; check ETCD, restore a snapshot, or finish "pay init"`)
 	}
-	access := serve.ReadAccess(getenv)
 	slots := &etcdLog{etcd: etcd, last: ledgerMark}
 	l := newLedger(slots, access.Admin)
 	if err := slots.readMany(0, l.applyNext); err != nil {
@@ -589,9 +596,9 @@ func runOnEtcd(ctx context.Context, getenv func(string) string, log *slog.Logger
 	defer stop(nil)
 	go func() { stop(slots.watch(ctx, l)) }()
 	health := serve.Route{Pattern: "GET /health", Handle: etcd.health}
-	handler := serve.Handler(log, openapi, maxBodyBytes, append(api{access, l}.routes(), health))
+	handler := serve.Handler(openapi, maxBodyBytes, append(api{access, l}.routes(), health))
 	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
-	err = serve.ListenUntil(ctx, log, server)
+	err = serve.ListenUntil(ctx, log, dir, server)
 	if errors.Is(context.Cause(ctx), errUnusable) {
 		err = context.Cause(ctx)
 	}

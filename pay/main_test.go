@@ -11,6 +11,7 @@ import (
 	"math"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"reflect"
 	"runtime"
@@ -149,7 +150,7 @@ func TestMalformedRequestsDoNotUseUpTheKey(t *testing.T) {
 		{"/accounts", `{"id":"a/b","currency":"KRW"}`},
 		{"/accounts", `{"id":"` + strings.Repeat("a", 65) + `","currency":"KRW"}`},
 		{"/accounts", `{"currency":"KRW"}`},
-		{"/accounts", `{"user":"a:b","currency":"KRW"}`},
+		{"/accounts", `{"user":"a b","currency":"KRW"}`},
 		{"/accounts", `{"user":"minji","id":"acct_bo:KRW","currency":"KRW"}`},
 		{"/accounts", `{"user":"minji","kind":"asset","currency":"USD"}`},
 		{"/transfers", pay("", "shop", 1)},
@@ -181,12 +182,27 @@ func TestMalformedRequestsDoNotUseUpTheKey(t *testing.T) {
 		{"Idempotency-Key", "second", 400, "idempotency-key-invalid"},
 		{"X-User", "admin", 400, "user-invalid"},
 		{"Content-Type", "text/plain", 415, "content-type"},
-		{"Host", "localhost.example", 421, "host-not-loopback"},
 	} {
 		s.with(c.header, c.value).send(t, step{"minji", "c", "/transfers", valid, c.status, c.code})
 	}
 	s.with("Content-Type", "Application/JSON").
 		send(t, step{"minji", "c", "/transfers", pay(wallet, "shop", 95), 201, ""})
+}
+
+func TestProxysUsersHaveWallets(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	s.check(t, setup)
+	for i, user := range []string{"anna@corp.example", "auth0|64f1c2", "a:KRW", "a/b?%", strings.Repeat("a", 255)} {
+		own := "acct_" + user + ":KRW"
+		s.check(t, []step{
+			{user, "a", "/accounts", `{"user":"` + user + `","currency":"KRW"}`, 201, own},
+			{"admin", fmt.Sprint(i), "/transfers", pay("cash", own, 5), 201, ""},
+			{user, "b", "/transfers", pay(own, "shop", 2), 201, ""},
+			{user, "", "/accounts/" + url.PathEscape(own), "", 200, `"amount":"3"`},
+			{"a", "", "/accounts/" + url.PathEscape(own), "", 404, "account-unknown"},
+		})
+	}
 }
 
 func TestStrangerLearnsNoBalance(t *testing.T) {
@@ -297,7 +313,7 @@ func TestLargeLedger(t *testing.T) {
 	const deposits = 12_000
 	log := &memoryLog{}
 	l := newLedger(log, "admin")
-	server := httptest.NewServer(serve.Handler(testLog(t), openapi, maxBodyBytes, api{ledger: l}.routes()))
+	server := httptest.NewServer(serve.Handler(openapi, maxBodyBytes, api{behindProxy, l}.routes()))
 	defer server.Close()
 	s := testServer{url: server.URL}
 	s.check(t, setup)
@@ -462,8 +478,8 @@ func TestFailedWriteIsInvisible(t *testing.T) {
 	slots, err := openFileLog(dir)
 	must(t, err)
 	must(t, slots.journal.Close())
-	routes := api{ledger: newLedger(slots, "admin")}.routes()
-	server := httptest.NewServer(dir.Gate(serve.Handler(testLog(t), openapi, maxBodyBytes, routes)))
+	routes := api{behindProxy, newLedger(slots, "admin")}.routes()
+	server := httptest.NewServer(serve.Wrap(testLog(t), dir, serve.Handler(openapi, maxBodyBytes, routes)))
 	defer server.Close()
 	write := step{"admin", "a", "/accounts", setup[0].body, 503, "outcome-unknown"}
 	read := step{"admin", "", "/accounts/cash", "", 503, "outcome-unknown"}
@@ -593,8 +609,8 @@ func (f *flakyLog) create(slot int, rec *record) (bool, error) {
 
 func TestLastingOutage(t *testing.T) {
 	log := &flakyLog{slots: map[int]*record{}}
-	routes := api{ledger: newLedger(log, "admin")}.routes()
-	server := httptest.NewServer(serve.Handler(testLog(t), openapi, maxBodyBytes, routes))
+	routes := api{behindProxy, newLedger(log, "admin")}.routes()
+	server := httptest.NewServer(serve.Handler(openapi, maxBodyBytes, routes))
 	defer server.Close()
 	s := testServer{url: server.URL}
 	s.check(t, setup)
@@ -732,7 +748,7 @@ func (s testServer) with(header, value string) testServer {
 }
 
 func settings(admin string, others ...string) func(string) string {
-	env := map[string]string{"PORT": "0", "DATA_DIR": "data", "ADMIN": admin}
+	env := map[string]string{"PORT": "0", "DATA_DIR": "data", "ADMIN": admin, "USER_HEADER": "X-User"}
 	for _, setting := range others {
 		name, value, _ := strings.Cut(setting, "=")
 		env[name] = value
@@ -762,7 +778,7 @@ func start(t *testing.T, admin string, others ...string) testServer {
 		must(t, decoder.Decode(&line))
 	}
 	if !strings.HasPrefix(line.Addr, "127.0.0.1:") {
-		t.Fatalf("the default address is %s, want loopback, because X-User is trusted", line.Addr)
+		t.Fatalf("the default address is %s, want loopback", line.Addr)
 	}
 	return testServer{url: "http://" + line.Addr, stop: stop}
 }
@@ -816,6 +832,8 @@ func (s testServer) send(t *testing.T, step step) (string, http.Header) {
 	}
 	return string(body), response.Header
 }
+
+var behindProxy = serve.Access{UserHeader: "X-User"}
 
 func testLog(t *testing.T) *slog.Logger { return slog.New(slog.NewJSONHandler(t.Output(), nil)) }
 

@@ -461,7 +461,7 @@ func openService(t *testing.T, path string) testService {
 	x, dir := newIndex(), openDir(t, path)
 	j, err := journal.Open(dir, "journal", x.apply)
 	must(t, err)
-	return testService{&service{Admin: "admin", index: x, journal: j}, dir}
+	return testService{&service{UserHeader: "X-User", Admin: "admin", index: x, journal: j}, dir}
 }
 
 // TestConcurrentWrites reopens the journal without a shutdown, as after a crash.
@@ -725,14 +725,13 @@ func TestSettings(t *testing.T) {
 	c.with("X-Login", "kim").wantIDs("", "a")
 	c.with("X-User", "kim").want("GET /search", "", 401, "unauthenticated")
 
-	c, _ = start(t)
-	c.wantIDs("", "")
-	c.with("Host", "shop.example").want("GET /search", "", 421, "host-not-loopback")
+	c, _ = start(t, "USER_HEADER=")
+	c.want("GET /search", "", 401, "data/search/access-key")
 }
 
 // testEnv returns an environment with a free port and the given settings, such as ADMIN=kim.
 func testEnv(settings ...string) func(string) string {
-	env := map[string]string{"PORT": "0"}
+	env := map[string]string{"PORT": "0", "USER_HEADER": "X-User"}
 	for _, setting := range settings {
 		name, value, _ := strings.Cut(setting, "=")
 		env[name] = value
@@ -848,7 +847,7 @@ func callDirectly(t *testing.T, s testService, request, body string) *httptest.R
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-User", "admin")
 	response := httptest.NewRecorder()
-	s.dir.Gate(serve.Handler(testLog(t), openapi, maxBodyBytes, s.routes())).ServeHTTP(response, r)
+	serve.Wrap(testLog(t), s.dir, serve.Handler(openapi, maxBodyBytes, s.routes())).ServeHTTP(response, r)
 	return response
 }
 

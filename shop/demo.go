@@ -8,7 +8,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"net"
 	"net/http"
+	"net/url"
 
 	"dongne/internal/serve"
 )
@@ -53,15 +55,14 @@ func (s *shop) addDemo(ctx context.Context, mux *http.ServeMux) error {
 	}
 	routes["POST /demo/samples"] = s.postSamples
 	for pattern, handle := range routes {
-		mux.Handle(pattern, onlyDirect(s.gateway.WithUser(handle)))
+		mux.Handle(pattern, onlyLoopback(s.gateway.WithUser(handle)))
 	}
 	html := bytes.Replace(indexHTML, []byte("<html"), []byte("<html data-demo"), 1)
-	mux.Handle("GET /{$}", onlyDirect(pageHandler(html)))
+	mux.Handle("GET /{$}", onlyLoopback(pageHandler(html)))
 
 	err := s.callAs(ctx, s.admin, "geo", "GET /lookup?lon=0&lat=0", "", "", nil)
 	if hasCode(err, "no-dataset") {
-		const upload = "POST /datasets?id=id&name=name&activate=true&force=true"
-		return s.callAs(ctx, s.admin, "geo", upload, "", borders, nil)
+		return s.callAs(ctx, s.admin, "geo", "POST /datasets?id=id&name=name", "", borders, nil)
 	}
 	return err
 }
@@ -120,12 +121,18 @@ func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) err
 	return serve.NoContent(w, nil)
 }
 
-// onlyDirect rejects a request that shows signs of a proxy, a tunnel or DNS rebinding.
-func onlyDirect(handle serve.HandlerFunc) serve.HandlerFunc {
+// onlyLoopback rejects a request for another Host, which a website sends after DNS rebinding.
+func onlyLoopback(handle serve.HandlerFunc) serve.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if !serve.IsDirect(r) {
+		if !IsLoopback(r.Host) {
 			return serve.Errorf(421, "host-not-loopback", "use localhost, without a proxy")
 		}
 		return handle(w, r)
 	}
+}
+
+// IsLoopback reports whether a host with an optional port names this machine.
+func IsLoopback(address string) bool {
+	host := (&url.URL{Host: address}).Hostname()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

@@ -340,13 +340,7 @@ func (s *shop) finishSale(ctx context.Context, id string) error {
 // their own idempotency keys. A 404 or 409 from it is final.
 func (s *shop) transfer(ctx context.Context, from, to string, amount int64, key string) error {
 	body := fmt.Sprintf(transferJSON, walletOf(from), walletOf(to), amount)
-	err := s.callAs(ctx, from, "pay", "POST /transfers", key, body, nil)
-	// The full pay sends these without deciding, so an earlier attempt can still succeed.
-	undecided := []string{"idempotency-key-in-flight", "user-unknown", "not-found"}
-	if p, _ := errors.AsType[serve.Problem](err); slices.Contains(undecided, p.Code) {
-		return fmt.Errorf("%w; pay responded with %v", gateway.ErrServiceDown, p)
-	}
-	return err
+	return s.callAs(ctx, from, "pay", "POST /transfers", key, body, nil)
 }
 
 func walletOf(user string) string { return "acct_" + user + ":" + currency }
@@ -385,8 +379,8 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	return readBodyUpTo(w, r, maxBodyBytes)
 }
 
-func readBodyUpTo(w http.ResponseWriter, r *http.Request, maxBytes int64) ([]byte, error) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxBytes)
+func readBodyUpTo(_ http.ResponseWriter, r *http.Request, maxBytes int64) ([]byte, error) {
+	gateway.SetBodyLimit(r, maxBytes)
 	body, err := serve.ReadBody(r)
 	if p, _ := errors.AsType[serve.Problem](err); strings.HasPrefix(p.Code, "body-") {
 		return nil, invalidRequest("%s", p.Detail)

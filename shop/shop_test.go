@@ -96,7 +96,7 @@ func testSales(c client) {
 		order("anna:%31", 1000):                        "anna:%31",
 		order("anna:1", -1):                            "at least 1",
 		`{"listing":"anna:1"}`:                         "at least 1",
-		order("anna:1", 1000) + "{}":                   "JSON",
+		order("anna:1", 1000) + "{}":                   "invalid character",
 		`{"listing":"anna:1","price":1000,"titel":""}`: "titel",
 		tooLong: fmt.Sprint(maxBodyBytes),
 	} {
@@ -332,7 +332,7 @@ func testRequestID(c client) {
 	}
 }
 
-const uploadBorders = "POST /geo/datasets?id=id&name=name&activate=true&force=true"
+const uploadBorders = "POST /geo/datasets?id=id&name=name"
 
 // The listings so far are in the region r.
 func testNewBorders(c client) {
@@ -341,7 +341,7 @@ func testNewBorders(c client) {
 	withR := strings.Replace(borders, "riverside", "r", 1)
 	anna.want(uploadBorders, withR, 403, "scope-missing")
 	anna.want(uploadBorders+"&keep=none", withR, 403, "scope-missing")
-	admin.want(uploadBorders, withR, 202, "")
+	admin.want(uploadBorders, withR, 204, "")
 	for _, region := range []string{"nowhere", "old", "R", "r&limit=1", "z", ""} {
 		body := fmt.Sprintf(`{"title":"a","region":%q}`, region)
 		anna.want("PUT /shop/listings/lost", body, 400, "region-unknown")
@@ -355,8 +355,8 @@ func testNewBorders(c client) {
 		admin.want(uploadBorders+keep, borders, 409, `[\"r\"] (1 in all)`)
 	}
 	anna.want("GET /geo/regions/r", "", 200, "")
-	admin.want(uploadBorders, strings.Replace(withR, "old-town", "new-town", 1), 202, "")
-	admin.want(uploadBorders+"&keep=none", borders, 202, "")
+	admin.want(uploadBorders, strings.Replace(withR, "old-town", "new-town", 1), 204, "")
+	admin.want(uploadBorders+"&keep=none", borders, 204, "")
 }
 
 // takeAccountIDs gives a user the IDs of both cash accounts. That must neither stop the demo, nor
@@ -374,10 +374,8 @@ func testDemo(c client) {
 	c.want("POST /shop/wallet", "", 401, "unauthenticated")
 	c.logIn("admin").want("GET /shop/me", "", 200, `"play-money-2"`)
 	anna := c.logIn("anna")
-	for _, name := range []string{"Host", "Forwarded", "X-Forwarded-For", "X-Real-IP", "Via"} {
-		for _, route := range []string{"GET /", "POST /demo/samples", "POST /shop/wallet"} {
-			anna.with(name, "shop.example").want(route, "", 421, "host-not-loopback")
-		}
+	for _, route := range []string{"GET /", "POST /demo/samples", "POST /shop/wallet"} {
+		anna.with("Host", "localhost.example").want(route, "", 421, "host-not-loopback")
 	}
 
 	anna.with("Idempotency-Key", "1").
@@ -404,7 +402,7 @@ func testSamples(c client) {
 	bo := c.logIn("bo")
 	bo.want("POST /shop/wallet", "", 204, "")
 	renamed := strings.NewReplacer("old-town", "솔 언덕/1", "pine-hill", "r").Replace(borders)
-	c.logIn("admin").want(uploadBorders, renamed, 202, "")
+	c.logIn("admin").want(uploadBorders, renamed, 204, "")
 	bo.want(add, `{"region":"nowhere"}`, 400, "region-unknown")
 	bo.want(add, `{"place":"a"}`, 400, "request-invalid")
 	bo.want(add, `{}`, 400, "region")
@@ -455,22 +453,21 @@ func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// Only a rejection that pay has stored cancels a sale. The other codes come from the full pay.
+// Only a rejection that pay has stored cancels a sale.
 func TestOnlyFinalRejectionCancelsSale(t *testing.T) {
 	for rejection, want := range map[serve.Problem]string{
-		serve.Errorf(409, "insufficient-funds", ""):        saleCanceled,
-		serve.Errorf(409, "a-rule-of-your-own", ""):        saleCanceled,
-		serve.Errorf(404, "account-unknown", ""):           saleCanceled,
-		serve.Errorf(409, "idempotency-key-in-flight", ""): saleOpen,
-		serve.Errorf(404, "user-unknown", ""):              saleOpen,
-		serve.Errorf(404, "not-found", ""):                 saleOpen,
+		serve.Errorf(409, "insufficient-funds", ""): saleCanceled,
+		serve.Errorf(409, "a-rule-of-your-own", ""): saleCanceled,
+		serve.Errorf(404, "account-unknown", ""):    saleCanceled,
+		serve.Errorf(503, "outcome-unknown", ""):    saleOpen,
+		serve.Errorf(400, "request-invalid", ""):    saleOpen,
 	} {
 		s := openShop(t, t.TempDir(), func(w http.ResponseWriter, _ *http.Request) {
 			serve.WriteJSON(w, rejection.Status, rejection)
 		})
 		must(t, s.store(sale{Listing: "anna:1", Seller: "anna", Buyer: "bo", Price: 1000}, saleOpen))
 		err := s.finishSale(t.Context(), "anna:1")
-		if got := s.sales["anna:1"].State; got != want || hasCode(err, "service-down") != (want == saleOpen) {
+		if got := s.sales["anna:1"].State; got != want || (err != nil) != (want == saleOpen) {
 			t.Errorf("after %v, finishSale = %v, and the sale is %s, want %s", rejection, err, got, want)
 		}
 	}

@@ -191,8 +191,8 @@ func BenchmarkGeo(b *testing.B) {
 		}
 		p.Start(b)
 		c := p.Client(b)
-		c.As("admin").Post("/datasets?id=id&name=name&activate=true&force=true",
-			map[string]any{"type": "FeatureCollection", "features": features}).Want(202)
+		c.As("admin").Post("/datasets?id=id&name=name",
+			map[string]any{"type": "FeatureCollection", "features": features}).Want(204)
 		return []benchmarkRoute{{"lookup", func(int) (*Reply, error) {
 			lon, lat := center(rand.N(len(features)))
 			lon += 0.02*rand.Float64() - 0.01

@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -21,6 +22,7 @@ import (
 // and a value. The methods stop the test if a request fails, so other goroutines must use Try.
 type Client struct {
 	URL string
+	Key string // the service's access key
 
 	t       testing.TB
 	headers []string
@@ -35,7 +37,11 @@ func (c Client) With(headers ...string) Client {
 	return c
 }
 
-func (c Client) As(user string) Client      { return c.With("X-User", user) }
+// As sends the access key with a user's name.
+func (c Client) As(user string) Client {
+	return c.With("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(user+":"+c.Key)))
+}
+
 func (c Client) Bearer(token string) Client { return c.With("Authorization", "Bearer "+token) }
 
 func (c Client) Get(path string, headers ...string) *Reply {

@@ -136,7 +136,7 @@ func TestArchiveOldLogs(t *testing.T) {
 // Each upload replaces the previous one. All acknowledged runs must survive, and the active regions
 // must not be from an earlier run than any of them.
 func TestGeoSurvivesKill(t *testing.T) {
-	const upload = "/datasets?id=code&name=name&activate=true&force=true"
+	const upload = "/datasets?id=code&name=name"
 	const borders = `{"type":"FeatureCollection","features":[{"type":"Feature",
 		"properties":{"code":"t","name":"Town"},
 		"geometry":{"type":"Polygon","coordinates":[[[0,-2],[3,-2],[3,0],[0,0],[0,-2]]]}}]}`

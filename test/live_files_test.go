@@ -41,7 +41,7 @@ var wordStores = map[string]wordStore{
 	},
 	"geo": {
 		func(word string) (string, string, any) {
-			return "POST", "/datasets?id=id&name=name&activate=true&force=true",
+			return "POST", "/datasets?id=id&name=name",
 				`{"type":"FeatureCollection","features":[{"type":"Feature",` +
 					`"properties":{"id":"r","name":"` + word + `"},` +
 					`"geometry":{"type":"Polygon","coordinates":[[[0,0],[2,0],[0,2],[0,0]]]}}]}`

@@ -6,8 +6,10 @@
 package test
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -146,11 +148,33 @@ func (p *Process) Start(t testing.TB) {
 // Addr returns the host and the port, which change with each Start.
 func (p *Process) Addr() string { return p.addr.Load().(string) }
 
-func (p *Process) URL() string                { return "http://" + p.Addr() }
-func (p *Process) Client(t testing.TB) Client { return newClient(t, p.URL()) }
-func (p *Process) Pid() int                   { return p.run.cmd.Process.Pid }
-func (p *Process) Stdout() string             { return p.run.stdout.String() }
-func (p *Process) Stderr() string             { return p.run.stderr.String() }
+func (p *Process) URL() string    { return "http://" + p.Addr() }
+func (p *Process) Pid() int       { return p.run.cmd.Process.Pid }
+func (p *Process) Stdout() string { return p.run.stdout.String() }
+func (p *Process) Stderr() string { return p.run.stderr.String() }
+
+// DataDir returns the path of the setting DATA_DIR, or of the program's default for it.
+func (p *Process) DataDir() string {
+	dir := ""
+	for _, setting := range p.Env {
+		if value, found := strings.CutPrefix(setting, "DATA_DIR="); found {
+			dir = value
+		}
+	}
+	dir = cmp.Or(dir, "data/"+filepath.Base(p.Binary))
+	if filepath.IsAbs(dir) {
+		return dir
+	}
+	return filepath.Join(p.Dir, dir)
+}
+
+// Client returns a client that knows the program's access key, if it has one.
+func (p *Process) Client(t testing.TB) Client {
+	c := newClient(t, p.URL())
+	key, _ := os.ReadFile(filepath.Join(p.DataDir(), "access-key"))
+	c.Key = strings.TrimSpace(string(key))
+	return c
+}
 
 // AwaitLine waits until the output matches a pattern, and returns the match and its groups. Another
 // call with the same pattern waits for the next match. It stops the test if the process exits first.

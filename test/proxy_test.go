@@ -98,7 +98,7 @@ func TestProxyPassesTheLargestUpload(t *testing.T) {
 			"geometry":{"type":"Polygon","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}}]}`
 		body := strings.Repeat(" ", 64<<20-len(regions)) + regions
 		// The second service inherits the limit of the first, so this checks both.
-		c.Post("/pay/datasets?id=id&name=name&activate=true&force=true", body).Want(202)
+		c.Post("/pay/datasets?id=id&name=name", body).Want(202)
 	})
 }
 

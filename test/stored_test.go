@@ -230,8 +230,7 @@ func TestGeoStored(t *testing.T) {
 	p := startStored(t, "geo", release050, unpackStored(t, "geo", release050))
 	const file = `{"type":"FeatureCollection","features":[{"id":"new","properties":{"name":"New"},` +
 		`"geometry":{"type":"Polygon","coordinates":[[[0,0],[2,0],[0,2],[0,0]]]}}]}`
-	p.Client(t).As("admin").Post("/datasets?id=id&name=name&activate=true&force=true", file).
-		Want(202).WantText(`"id":"3"`)
+	p.Client(t).As("admin").Post("/datasets?id=id&name=name", file).Want(204)
 	restart(t, p).Get("/lookup?lon=0.5&lat=0.5").WantText(`"id":"new"`)
 }
 

@@ -48,7 +48,7 @@ func (l *fakeLogs) lineCounts() (counts []int) {
 
 func newAuditTest(t *testing.T) (g *Gateway, logs *fakeLogs, write func()) {
 	g, logs = newTestGateway(t), &fakeLogs{}
-	g.Out, g.Client.Transport, g.addrs["logs"] = io.Discard, logs, "logs"
+	g.Out, g.Client.Transport = io.Discard, logs
 	return g, logs, func() { g.logWrite(httptest.NewRequest("PUT", "/own", nil), "anna", 204) }
 }
 

@@ -54,7 +54,7 @@ func (g *Gateway) Call(
 		const advice = "want a service and METHOD /path"
 		return nil, fmt.Errorf("cannot call %q with %q; %s", service, route, advice)
 	}
-	target := "http://" + g.addrs[service] + path
+	target := "http://" + service + path
 	request, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
 	if err != nil || ambiguousPath.MatchString(request.URL.EscapedPath()) {
 		return nil, errors.Join(errPath, err)

@@ -23,6 +23,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"regexp"
 	"sync"
@@ -58,6 +59,7 @@ type Gateway struct {
 	Journals *journal.Dir // DataDir, for the product's own records
 
 	backup   *backup.File // nil without BACKUP
+	key      serve.Key
 	proxies  []netip.Prefix
 	buffers  bufferPool
 	slots    sync.Map // by slotKey: a channel with one element for each open request
@@ -69,8 +71,7 @@ type Gateway struct {
 
 	transport *http.Transport
 	socketDir string
-	addrs     map[string]string // by service: its TCP address, or its name if it has a socket
-	running   context.Context   // canceled by a signal, by a failed journal, or by stop
+	running   context.Context // canceled by a signal, by a failed journal, or by stop
 	stop      context.CancelCauseFunc
 }
 
@@ -100,7 +101,6 @@ func New(config Config) (*Gateway, error) {
 		proxies: proxies,
 		buffers: bufferPool{&sync.Pool{New: func() any { return new(buffer) }}},
 		audit:   auditQueue{dir: filepath.Join(config.DataDir, auditDir)},
-		addrs:   map[string]string{},
 	}
 	g.setUpClient()
 	if config.Backup != "" {
@@ -116,10 +116,10 @@ func New(config Config) (*Gateway, error) {
 	return g, nil
 }
 
-// IsReserved reports whether a service or the backup uses this name in DataDir.
+// IsReserved reports whether a service or the gateway uses this name in DataDir.
 func (g *Gateway) IsReserved(name string) bool {
 	_, isService := g.Services[name]
-	return isService || backup.IsReserved(name)
+	return isService || name == serve.KeyFile || backup.IsReserved(name)
 }
 
 // Run starts the services, lets addRoutes add the product, and handles requests until ctx is
@@ -129,7 +129,11 @@ func (g *Gateway) Run(
 ) error {
 	defer g.Journals.Close()
 	g.running, g.stop = context.WithCancelCause(g.Journals.Watch(ctx))
-	err := g.withServices(func() error {
+	err := g.withServices(func() (err error) {
+		g.key, err = serve.OpenKey(g.Journals)
+		if err != nil {
+			return err
+		}
 		if err := g.switches.open(g.Journals); err != nil {
 			return err
 		}
@@ -151,7 +155,7 @@ func (g *Gateway) Run(
 // serve handles requests until the gateway stops, lets the open ones finish, and returns the cause.
 func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 	server := &http.Server{
-		Handler:        g.Journals.Gate(serve.WithLog(g.Log, mux)),
+		Handler:        withBodyLimit(mux),
 		MaxHeaderBytes: maxHeaderBytes,
 		WriteTimeout:   time.Hour, // It also applies to streams, so it exceeds the life of a token.
 	}
@@ -161,7 +165,8 @@ func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 	defer stopAudit()
 	audit.Go(func() { g.followAudit(serving) })
 
-	g.stop(serve.Until(g.running, g.Log, server, listener))
+	fmt.Fprintf(os.Stderr, "Open %s/\n", serve.URL(listener))
+	g.stop(serve.Until(g.running, g.Log, g.Journals, server, listener))
 	if err := serve.Shutdown(server); err != nil {
 		g.Log.Warn("cutting off the requests that are still open", "error", err)
 	}

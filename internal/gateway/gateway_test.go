@@ -18,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dongne/internal/journal"
 	"dongne/internal/serve"
 )
 
@@ -46,11 +47,10 @@ func TestEachRequestIsLoggedOnce(t *testing.T) {
 	})
 }
 
-// newTestGateway returns a gateway without processes, which waits long enough for a busy machine.
 func TestRequestIDIsPassedOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log, chatLog strings.Builder
-		chat := serve.WithLog(slog.New(slog.NewJSONHandler(&chatLog, nil)), http.HandlerFunc(
+		chat := serve.Wrap(slog.New(slog.NewJSONHandler(&chatLog, nil)), journal.NewDir("", nil), http.HandlerFunc(
 			func(w http.ResponseWriter, _ *http.Request) {
 				w.WriteHeader(http.StatusEarlyHints) // After a 1xx, the proxy clears the header.
 			}))
@@ -71,11 +71,13 @@ func TestRequestIDIsPassedOn(t *testing.T) {
 	})
 }
 
+// newTestGateway returns a gateway without processes, which waits long enough for a busy machine.
 func newTestGateway(t *testing.T) *Gateway {
 	public := []string{"POST /signup", "POST /login", "POST /oauth2/token", "POST /password/reset"}
 	services := map[string][]string{"auth": public, "chat": {}, "logs": {}}
 	g, err := New(Config{Services: services, Out: t.Output(), Admin: "admin", DataDir: t.TempDir()})
 	must(t, err)
+	t.Cleanup(g.Journals.Close)
 	g.running, g.stop = context.WithCancelCause(t.Context())
 	g.Client.Timeout = 2 * time.Minute
 	return g
@@ -92,16 +94,26 @@ func startFake(t *testing.T, chat http.HandlerFunc) (client, *http.ServeMux) {
 			http.Error(w, `{"status":401,"code":"token-invalid"}`, http.StatusUnauthorized)
 		}
 	}
-	listen := func(handler http.HandlerFunc) string {
+	g := newTestGateway(t)
+	g.fakeServices(t, map[string]http.HandlerFunc{"auth": auth, "chat": chat})
+	mux := g.routes()
+	server := httptest.NewServer(serve.Wrap(g.Log, g.Journals, withBodyLimit(mux)))
+	t.Cleanup(server.Close)
+	return client{t, g, server.URL, http.Header{}, nil}, mux
+}
+
+// fakeServices replaces the services with handlers, by name. All others are down.
+func (g *Gateway) fakeServices(t *testing.T, handlers map[string]http.HandlerFunc) {
+	addrs := map[string]string{}
+	for name, handler := range handlers {
 		server := httptest.NewServer(handler)
 		t.Cleanup(server.Close)
-		return server.Listener.Addr().String()
+		addrs[name+":80"] = server.Listener.Addr().String()
 	}
-	g := newTestGateway(t)
-	g.addrs = map[string]string{"auth": listen(auth), "chat": listen(chat)}
-	mux := g.routes()
-	addr := listen(serve.WithLog(g.Log, mux).ServeHTTP)
-	return client{t, g, "http://" + addr, http.Header{}, nil}, mux
+	g.transport.CloseIdleConnections()
+	g.transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, addrs[addr])
+	}
 }
 
 // A pipeListener accepts connections in memory, which lets a test use synctest's clock.
@@ -134,7 +146,7 @@ func startInMemory(
 	stubs.HandleFunc("chat/", chat)
 	stubs.HandleFunc("logs/", func(http.ResponseWriter, *http.Request) {})
 	stubs.HandleFunc("auth/", func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("X-Auth-Request-User", r.Header.Get("Authorization"))
+		w.Header().Set("X-Auth-Request-User", strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
 		if time.Now().After(expiry) {
 			http.Error(w, `{"status":401}`, http.StatusUnauthorized)
 		}
@@ -146,7 +158,6 @@ func startInMemory(
 	g := newTestGateway(t)
 	g.IsGuarded = true
 	g.Out, g.Log = out, slog.New(slog.NewJSONHandler(out, nil))
-	g.addrs = map[string]string{"auth": "auth", "chat": "chat", "logs": "logs"}
 	g.transport.DialContext = back.dial
 	stopped := make(chan error)
 	go func() { stopped <- g.serve(front, g.routes()) }()

@@ -91,7 +91,6 @@ func TestSlots(t *testing.T) {
 			g, auth := newTestGateway(t), &tokenIsLogin{}
 			g.IsGuarded = true
 			g.Client.Transport = auth
-			g.addrs["auth"] = "127.0.0.1:0"
 			handler := g.WithUser(func(w http.ResponseWriter, r *http.Request, _ string) error {
 				if r.URL.Path == "/hold" {
 					w.Header().Set("Content-Type", test.contentType)

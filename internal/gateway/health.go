@@ -23,7 +23,7 @@ const (
 func (g *Gateway) isHealthy(ctx context.Context, service string) bool {
 	ctx, cancel := context.WithTimeout(ctx, maxProbeWait)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, "GET", "http://"+g.addrs[service]+"/health", nil)
+	request, err := http.NewRequestWithContext(ctx, "GET", "http://"+service+"/health", nil)
 	if err != nil {
 		return false
 	}

@@ -23,8 +23,8 @@ info:
 
     An error is a `Problem`, as in `{"status":404,"code":"unknown","detail":"no such listing"}`. Let your
     program check `code`, because `detail` is for people, and can change. Only the refresh's 400 has
-    OAuth's format instead, and a service responds to an unknown path or method in plain text. Unknown
-    fields get 400, and so do unknown query parameters, except in the shop and the gateway.
+    OAuth's format instead, and a service responds to an unknown path or method in plain text. Unknown or
+    repeated fields get 400, and so do unknown query parameters, except in the shop and the gateway.
     A password's length counts characters, and every other limit on text counts bytes in UTF-8.
 
     Any route can respond with these:

@@ -49,10 +49,9 @@ func (g *Gateway) withServices(work func() error) error {
 	for i, name := range names {
 		select {
 		case addr := <-listening[i]:
-			if filepath.IsAbs(addr) {
-				addr = name // It is a socket, which dial finds by the service's name.
+			if addr != filepath.Join(g.socketDir, name) {
+				return fmt.Errorf("the service %s listens on %q instead of DONGNE_SOCKET", name, addr)
 			}
-			g.addrs[name] = addr
 		case <-g.running.Done():
 			return context.Cause(g.running)
 		}
@@ -63,13 +62,10 @@ func (g *Gateway) withServices(work func() error) error {
 // runService runs a service until it exits or ctx is canceled, and always returns an error. It
 // sends the service's address to listening.
 func (g *Gateway) runService(ctx context.Context, binDir, name string, listening chan string) error {
-	dir := filepath.Join(g.DataDir, name)
 	cmd := exec.CommandContext(ctx, filepath.Join(binDir, name))
-	// HOST and PORT are for a service that ignores DONGNE_SOCKET. With ETCD, the backup would lack
-	// pay's ledger.
 	cmd.Env = append(os.Environ(), "DONGNE_SOCKET="+filepath.Join(g.socketDir, name),
-		"HOST=127.0.0.1", "PORT=0", "USER_HEADER=", "PEERS=", "PEER_SECRET=", "ETCD=",
-		"ADMIN="+g.Admin, "DATA_DIR="+dir, "DONGNE_WATCH_STDIN=1", "DONGNE_IGNORE_SIGNALS=1")
+		"DATA_DIR="+filepath.Join(g.DataDir, name), "ADMIN="+g.Admin,
+		"PEERS=", "PEER_SECRET=", "ETCD=") // With ETCD, the backup would lack pay's ledger.
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		return err

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +21,10 @@ import (
 // maxSilence is how long a service may take to respond, including the upload, and then to continue
 // its body. A stream has no such limit, because it ends with its token.
 const maxSilence = time.Minute
+
+// userHeader matches X-User and nginx's equivalent in each spelling that a service could read as
+// them. For example, Python's WSGI servers give X-User and X_User the same name.
+var userHeader = regexp.MustCompile(`(?i)^x[\W_](auth[\W_]request[\W_])?user$`)
 
 // Forward passes a request to a service, as the given user. The user is empty on a public route.
 func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user string) error {
@@ -38,6 +44,7 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 			return err
 		}
 	}
+	SetBodyLimit(r, math.MaxInt64) // The proxy keeps no body, and each service has its own limit.
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	silence := time.AfterFunc(maxSilence, func() { cancel(os.ErrDeadlineExceeded) })
@@ -48,12 +55,17 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 		// With Director instead of Rewrite, a client could remove the user by sending
 		// "Connection: X-User". See the documentation of httputil.ReverseProxy.
 		Rewrite: func(request *httputil.ProxyRequest) {
-			request.SetURL(&url.URL{Scheme: "http", Host: g.addrs[service]})
+			request.SetURL(&url.URL{Scheme: "http", Host: service})
+			for name := range request.Out.Header {
+				if userHeader.MatchString(name) {
+					delete(request.Out.Header, name)
+				}
+			}
+			if service != "auth" { // With the token, a service could act as the user elsewhere.
+				request.Out.Header.Del("Authorization")
+			}
 			request.Out.Header.Set("X-User", user)
 			request.Out.Header.Set(serve.RequestIDHeader, id)
-			// A service that was written for nginx takes the user from this header, so a client
-			// must not be able to send it.
-			request.Out.Header.Del("X-Auth-Request-User")
 			// ReverseProxy would drop a malformed parameter, and ?q=50% would find everything.
 			request.Out.URL.RawQuery = r.URL.RawQuery
 			// After a HEAD of a stream, the service's handler may still run. The next request on

@@ -143,7 +143,6 @@ func TestOnlyPrivateStreamsNeedAToken(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			g, auth := newTestGateway(t), &tokenIsLogin{}
 			g.Client.Transport = auth
-			g.addrs["auth"] = "127.0.0.1:0"
 			auth.isRevoked.Store(true)
 			ctx, leave := context.WithTimeout(t.Context(), time.Minute)
 			defer leave()

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"crypto/sha256"
 	"errors"
-	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -96,15 +95,16 @@ func (g *Gateway) withAdmin(handle serve.HandlerFunc) serve.HandlerFunc {
 	})
 }
 
-// withOperator is like withAdmin, but also admits a local request without a token. A proxy's request
-// may look local, so that exception applies only without TRUSTED_PROXIES, and never to a guarded
-// shop, which always has a proxy.
+// withOperator is like withAdmin, but also admits anyone with the gateway's access key.
 func (g *Gateway) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if !g.IsGuarded && len(g.proxies) == 0 && serve.IsLocal(r) {
-			return handle(w, r)
+		if serve.HasToken(r) {
+			return g.withAdmin(handle)(w, r)
 		}
-		return g.withAdmin(handle)(w, r)
+		if err := g.key.Check(r); err != nil {
+			return err
+		}
+		return handle(w, r)
 	}
 }
 
@@ -124,31 +124,6 @@ func (g *Gateway) authenticate(response http.Header, r *http.Request) (user stri
 	}
 	g.tokens.add(hash, header, started)
 	return header.Get("X-Auth-Request-User"), nil
-}
-
-// withCheckedBody returns a copy of r whose body fails once its token is invalid. Otherwise a user
-// could start a transfer, and send its body after their ban.
-func (g *Gateway) withCheckedBody(r *http.Request) *http.Request {
-	checked := *r
-	checked.Body = checkedBody{r.Body, func() error {
-		_, err := g.authenticate(http.Header{}, r)
-		return err
-	}}
-	return &checked
-}
-
-// A checkedBody withholds each part that arrives until check succeeds.
-type checkedBody struct {
-	io.ReadCloser
-	check func() error
-}
-
-func (b checkedBody) Read(data []byte) (int, error) {
-	n, err := b.ReadCloser.Read(data)
-	if err := b.check(); err != nil {
-		return 0, err
-	}
-	return n, err
 }
 
 // A privateWriter keeps a user's response out of the browser's cache, where it would outlast a

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,14 +16,13 @@ import (
 )
 
 func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
-	auth := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	auth := func(_ http.ResponseWriter, r *http.Request) {
 		if user := r.Header.Get("X-User") + r.Header.Get("X-Auth-Request-User"); user != "" {
 			t.Errorf("auth received the user %s", user)
 		}
-	}))
-	defer auth.Close()
+	}
 	g := newTestGateway(t)
-	g.addrs["auth"] = auth.Listener.Addr().String()
+	g.fakeServices(t, map[string]http.HandlerFunc{"auth": auth})
 	post := func(from, path string, want int) {
 		t.Helper()
 		r, w := httptest.NewRequest("POST", path, nil), httptest.NewRecorder()
@@ -49,7 +49,7 @@ func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
 	g.throttle.windowEnd = time.Time{}
 	post("192.0.2.1:1", "/auth/login", 200)
 
-	g.addrs["auth"] = "127.0.0.1:0"         // No server can have this port.
+	g.fakeServices(t, nil)
 	post("192.0.2.1:1", "/chat/rooms", 502) // A 401 would make clients log out.
 }
 
@@ -63,16 +63,58 @@ func TestOnlyOperatorsGetProfiles(t *testing.T) {
 		c.want("GET /debug/vars", "", status, want[0])
 		c.want("GET /chat/debug/vars", "", status, want[1])
 	}
-	check(c, 200) // as a local developer
-	c.want("GET /chat/debug/%2e%2e/rooms", "", 400, "path-invalid")
-	check(c.with("X-Forwarded-For", "192.0.2.1"), 403) // Any token is anna's.
-	check(c.with("Host", "rebound.example"), 403)
-	c.g.proxies, _ = parsePrefixes("10.0.0.1")
-	check(c, 403)
-	c.g.proxies, c.g.IsGuarded = nil, true
-	check(c, 403)
+	withKey := func(secret string) client {
+		return c.with("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("a:"+secret)))
+	}
+	c.g.key = serve.Key{Secret: "secret"}
+	check(c, 401)
+	check(withKey("wrong"), 401)
+	check(withKey("secret"), 200)
+	withKey("secret").want("GET /chat/debug/%2e%2e/rooms", "", 400, "path-invalid")
+
+	anna := c.with("Authorization", "Bearer a")
+	check(anna, 403)
 	c.g.Admin = "anna"
-	check(c, 200)
+	check(anna, 200)
+}
+
+func TestServiceGetsNeitherAClientsNameNorTheToken(t *testing.T) {
+	c, _ := startFake(t, func(w http.ResponseWriter, r *http.Request) { r.Header.Write(w) })
+	c = c.with("Authorization", "Bearer secret").with("X-User-Agent", "kept").with("Api_key", "kept")
+	for _, name := range []string{"X-User", "X_User", "x.USER", "X-Auth-Request-User", "X_auth-request_user"} {
+		c = c.with(name, "admin")
+	}
+	for path, user := range map[string]string{"/chat/rooms": "anna", "/chat/openapi.yaml": ""} {
+		got := c.want("GET "+path, "", 200, "X-User: "+user+"\r\n")
+		if strings.Contains(got, "admin") || strings.Contains(got, "secret") || strings.Count(got, "kept") != 2 {
+			t.Errorf("for GET %s, the service has received:\n%s", path, got)
+		}
+	}
+}
+
+func TestEveryRouteLimitsItsBody(t *testing.T) {
+	count := func(w http.ResponseWriter, r *http.Request) error {
+		body, err := serve.ReadBody(r)
+		if err != nil {
+			return err
+		}
+		return serve.WriteJSON(w, 200, len(body))
+	}
+	c, mux := startFake(t, serve.HandlerFunc(count).ServeHTTP)
+	mux.Handle("POST /public", serve.HandlerFunc(count))
+	mux.Handle("POST /own/{size}", c.g.WithUser(func(w http.ResponseWriter, r *http.Request, _ string) error {
+		if r.PathValue("size") == "large" {
+			SetBodyLimit(r, defaultMaxBodyBytes+1)
+		}
+		return count(w, r)
+	}))
+	for path, limit := range map[string]int{
+		"/public": defaultMaxBodyBytes, "/own/small": defaultMaxBodyBytes, "/own/large": defaultMaxBodyBytes + 1,
+	} {
+		c.want("POST "+path, strings.Repeat("a", limit), 200, fmt.Sprint(limit))
+		c.want("POST "+path, strings.Repeat("a", limit+1), 413, "body-too-large")
+	}
+	c.want("POST /chat/upload", strings.Repeat("a", 3_000_000), 200, "3000000") // It has its own limit.
 }
 
 func TestProductRoutes(t *testing.T) {

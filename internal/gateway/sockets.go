@@ -49,11 +49,8 @@ func trySockets(dir string, names []string) error {
 	return nil
 }
 
-// dial connects to a service's socket, or to the port of a service that ignores DONGNE_SOCKET.
-func (g *Gateway) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	host, _, _ := net.SplitHostPort(addr)
-	if _, isService := g.Services[host]; isService {
-		network, addr = "unix", filepath.Join(g.socketDir, host)
-	}
-	return new(net.Dialer).DialContext(ctx, network, addr)
+// dial connects to the socket of the service that is the URL's host.
+func (g *Gateway) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	service, _, _ := net.SplitHostPort(addr)
+	return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(g.socketDir, service))
 }

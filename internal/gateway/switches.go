@@ -16,10 +16,7 @@ import (
 	"dongne/internal/serve"
 )
 
-const (
-	switchesJournal = "gateway.switches/journal" // No feature's name has a dot.
-	maxSwitchBytes  = 1 << 10
-)
+const switchesJournal = "gateway.switches/journal" // No feature's name has a dot.
 
 // A flip is a record in the journal.
 type flip struct {
@@ -56,7 +53,6 @@ func (g *Gateway) putSwitch(w http.ResponseWriter, r *http.Request) error {
 	var body struct {
 		Mode string `json:"mode"`
 	}
-	r.Body = http.MaxBytesReader(w, r.Body, maxSwitchBytes)
 	if err := serve.ReadJSON(r, &body); err != nil {
 		return err
 	}

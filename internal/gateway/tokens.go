@@ -88,7 +88,7 @@ type authWatcher struct{ g *Gateway }
 
 func (a authWatcher) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := a.g.transport.RoundTrip(r)
-	if isWrite(r.Method) && r.URL.Host == a.g.addrs["auth"] {
+	if isWrite(r.Method) && r.URL.Host == "auth" {
 		ended := time.Now()
 		if err != nil { // For example, the client has left, but auth may still be working.
 			ended = ended.Add(maxSilence)

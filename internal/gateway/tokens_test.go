@@ -67,7 +67,6 @@ type cacheTest struct {
 func runCacheTest(t *testing.T, test func(cacheTest)) {
 	synctest.Test(t, func(t *testing.T) {
 		g, auth := newTestGateway(t), &countingAuth{revoked: map[string]bool{}}
-		g.addrs = map[string]string{"auth": "auth", "chat": "chat"}
 		g.transport.RegisterProtocol("http", auth)
 		test(cacheTest{t, g, auth})
 	})

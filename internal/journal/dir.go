@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -17,7 +16,7 @@ type Dir struct {
 	Path string
 
 	log     *slog.Logger
-	lock    io.Closer       // nil if there is none
+	lock    *os.File        // nil if there is none
 	working context.Context // canceled by the first failure, which is its cause
 	cancel  context.CancelCauseFunc
 
@@ -64,15 +63,13 @@ func (d *Dir) IsOpen(name string) bool {
 	return d.files[filepath.Join(d.Path, name)] != nil
 }
 
-// A failure is the reason why the journals of a Dir accept no more records.
-type failure struct{ error }
-
-// OutcomeUnknown marks the error for package serve. The next start may still find the record.
-func (failure) OutcomeUnknown() {}
+// ErrFailed is in every error after which a Dir accepts no more records. The next startup may still
+// find the records that were not acknowledged.
+var ErrFailed = errors.New("the journals have stopped")
 
 // fail stops all writes, and returns the first failure.
 func (d *Dir) fail(cause error) error {
-	d.cancel(failure{cause})
+	d.cancel(fmt.Errorf("%w: %w", ErrFailed, cause))
 	return d.Err()
 }
 
@@ -92,7 +89,7 @@ func (d *Dir) Close() {
 	d.Sync() // No record that this could lose was acknowledged.
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.fail(errors.New("the journals are closed"))
+	d.fail(errors.New("they are closed"))
 	for _, file := range d.files {
 		file.Close() // Each write was synced, so an error here loses nothing.
 	}

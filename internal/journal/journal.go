@@ -5,11 +5,11 @@
 //
 // The invariant is that no client sees a state that the next start would not build from the file.
 // The same function applies a record at a start and before its write, so the file never gets a
-// record that cannot be applied. [Dir.Gate] holds each response back until the records that it may
-// reveal are on disk. If either step fails, nothing more is written, and the gate stays closed.
+// record that cannot be applied. Package serve holds each response back until the records that it
+// may reveal are on disk. If either step fails, nothing more is written, and no response passes.
 //
-// A service needs only [LockDir], [Open], [Journal.Add] and the gate. Start reading at Add, and
-// continue with batch.go.
+// A service needs only [LockDir], [Open] and [Journal.Add]. Start reading at Add, and continue with
+// batch.go.
 package journal
 
 import (
@@ -64,7 +64,7 @@ func OpenSkipping[T any](
 }
 
 // Add applies a record as the next start would read it, and returns before it is on disk, so that
-// concurrent requests can share a sync. [Dir.Gate] makes responses wait for that. Call [Dir.Sync]
+// concurrent requests can share a sync. Package serve makes responses wait for that. Call [Dir.Sync]
 // before you reveal the state in any other way.
 //
 // If apply panics, the record is not stored. After that, or after an error of the disk or the file,

@@ -193,7 +193,7 @@ func TestRecordThatPanicsIsNotStored(t *testing.T) {
 	must(t, s.Append(1))
 	err := s.Append(0)
 	wantError(t, err, "was not stored: a panic in apply: runtime error: integer divide by zero")
-	if _, ok := err.(interface{ OutcomeUnknown() }); ok {
+	if errors.Is(err, ErrFailed) {
 		t.Error("the outcome is unknown, so a client would repeat the request")
 	}
 	wantError(t, s.Append(2), "a panic in apply") // The state may have a part of the record.
@@ -301,8 +301,8 @@ func TestFailureStopsAllWrites(t *testing.T) {
 			size := FileSize(path)
 			err = s.Append(3)
 			wantError(t, err, test.want)
-			if _, ok := err.(interface{ OutcomeUnknown() }); !ok {
-				t.Fatalf("the error is a %T, want one with an unknown outcome", err)
+			if !errors.Is(err, ErrFailed) {
+				t.Fatalf("the error is %v, want ErrFailed", err)
 			}
 			<-ctx.Done()
 			_, openErr := Open(s.dir, "third", func(int) {})
@@ -392,7 +392,7 @@ func TestNameIsOpenedOnlyOnce(t *testing.T) {
 func TestCloseClosesTheFiles(t *testing.T) {
 	s := mustStart[int](t, newPath(t))
 	s.dir.Close()
-	wantError(t, s.Append(1), "the journals are closed")
+	wantError(t, s.Append(1), "they are closed")
 	wantError(t, s.file.Close(), "already closed")
 }
 

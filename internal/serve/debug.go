@@ -22,17 +22,3 @@ func DebugRoute(guard func(HandlerFunc) HandlerFunc) Route {
 	}
 	return Route{Pattern: "GET /debug/", Handle: guard(handle), Query: "debug gc seconds"}
 }
-
-// WithOperator returns a handler that calls handle only for the administrator, or for a developer
-// on this machine if there is no proxy.
-func (a Access) WithOperator(handle HandlerFunc) HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if a.UserHeader == "" && IsLocal(r) {
-			return handle(w, r)
-		}
-		return a.WithAdmin(handle)(w, r)
-	}
-}
-
-// IsLocal reports whether a request is from this machine, and shows no sign of a proxy.
-func IsLocal(r *http.Request) bool { return IsLoopback(r.RemoteAddr) && IsDirect(r) }

@@ -4,13 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
+
+	"dongne/internal/journal"
 )
 
 // A Route is one operation of a service's API.
@@ -39,9 +40,9 @@ func redirectTo(path string) http.HandlerFunc {
 	}
 }
 
-// Handler adds the routes to [NewMux], and returns a handler that also logs each request. It adds
-// "GET /health", unless the routes have their own.
-func Handler(log *slog.Logger, spec []byte, maxBodyBytes int64, routes []Route) http.Handler {
+// Handler adds the routes to [NewMux], and limits their bodies. It adds "GET /health", unless the
+// routes have their own.
+func Handler(spec []byte, maxBodyBytes int64, routes []Route) http.Handler {
 	var stuck stuckHandlers
 	mux := NewMux(spec)
 	health := func(w http.ResponseWriter, _ *http.Request) error { return WriteHealth(w, nil) }
@@ -55,7 +56,7 @@ func Handler(log *slog.Logger, spec []byte, maxBodyBytes int64, routes []Route) 
 	mux.Handle(healthPattern, stuck.checkBefore(stuck.watch(health)))
 	// This limits the body in a copy of the request. If Body itself were replaced, net/http would
 	// wait for a rejected upload that a client with "Expect: 100-continue" never sends.
-	return WithLog(log, http.MaxBytesHandler(mux, maxBodyBytes))
+	return http.MaxBytesHandler(mux, maxBodyBytes)
 }
 
 // call checks the query, so that no parameter is ignored, and runs the handler.
@@ -110,26 +111,19 @@ func Errorf(status int, code, format string, args ...any) Problem {
 	return Problem{status, code, fmt.Sprintf(format, args...)}
 }
 
-// An unknownOutcome is an error after which the request may still take effect, such as a failed
-// write to a journal. Unlike after a 500, a client should repeat the request.
-type unknownOutcome interface {
-	error
-	OutcomeUnknown()
-}
-
 // problemOf returns what the client may learn about an error.
 func problemOf(err error) Problem {
 	if p, ok := errors.AsType[Problem](err); ok {
 		return p
 	}
-	if _, ok := errors.AsType[unknownOutcome](err); ok {
+	if errors.Is(err, journal.ErrFailed) { // Unlike after a 500, a client should repeat the request.
 		return Errorf(503, "outcome-unknown", "a write has failed, but may still take effect")
 	}
 	return Errorf(500, "internal", "see the server's log for the cause")
 }
 
 // A HandlerFunc writes a response or returns an error. The client sees only a [Problem]. Any other
-// error or a panic becomes a 500, and [WithLog] logs it.
+// error or a panic becomes a 500, and the log gets its text.
 type HandlerFunc func(http.ResponseWriter, *http.Request) error
 
 // ServeHTTP calls h, and responds with its error. If the response has started, it is too late for
@@ -140,10 +134,15 @@ func (h HandlerFunc) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		return
 	}
-	logLineOf(w).err = err
 	if result.Status != 0 {
+		logLineOf(w).err = err
 		panic(http.ErrAbortHandler)
 	}
+	writeError(w, err)
+}
+
+func writeError(w http.ResponseWriter, err error) {
+	logLineOf(w).err = err
 	p := problemOf(err)
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Set("Cache-Control", "no-store") // The handler may have set one for its success.

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/journal"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -31,8 +33,8 @@ func send(r *http.Request, handle HandlerFunc) (*httptest.ResponseRecorder, stri
 	var log strings.Builder
 	w := httptest.NewRecorder()
 	routes := []Route{{Pattern: "/own", Handle: handle, Query: "limit other"}}
-	Handler(slog.New(slog.NewJSONHandler(&log, nil)), []byte("spec"), maxBodyBytes, routes).
-		ServeHTTP(w, r)
+	handler := Handler([]byte("spec"), maxBodyBytes, routes)
+	Wrap(slog.New(slog.NewJSONHandler(&log, nil)), noJournals, handler).ServeHTTP(w, r)
 	return w, log.String()
 }
 
@@ -41,10 +43,6 @@ func get(path string) *http.Request { return httptest.NewRequest("GET", path, ni
 func returning(err error) HandlerFunc {
 	return func(http.ResponseWriter, *http.Request) error { return err }
 }
-
-type failedWrite struct{ error }
-
-func (failedWrite) OutcomeUnknown() {}
 
 func TestErrorsAndTheirLogLines(t *testing.T) {
 	secret := errors.New("secret")
@@ -55,7 +53,7 @@ func TestErrorsAndTheirLogLines(t *testing.T) {
 	}{
 		"problem": {returning(errors.Join(secret, Errorf(409, "stale", ""))), "stale", line{"INFO", 409}},
 		"error":   {returning(secret), "internal", line{"ERROR", 500}},
-		"write":   {returning(failedWrite{secret}), "outcome-unknown", line{"ERROR", 503}},
+		"write":   {returning(errors.Join(secret, journal.ErrFailed)), "outcome-unknown", line{"ERROR", 503}},
 		"left":    {returning(errors.Join(secret, context.Canceled)), "internal", line{"INFO", 500}},
 		"panic": {func(w http.ResponseWriter, _ *http.Request) error {
 			w.Header().Set("Cache-Control", "immutable")
@@ -141,7 +139,7 @@ func TestPanicInAPlainHandler(t *testing.T) {
 	var log strings.Builder
 	w := httptest.NewRecorder()
 	plain := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("boom") })
-	WithLog(slog.New(slog.NewJSONHandler(&log, nil)), plain).ServeHTTP(w, get("/"))
+	Wrap(slog.New(slog.NewJSONHandler(&log, nil)), noJournals, plain).ServeHTTP(w, get("/"))
 	wantProblem(t, w, 500, "internal")
 	wantLine(t, log.String(), line{"ERROR", 500})
 }
@@ -151,7 +149,7 @@ func TestServiceBehindTheGatewayLogsOnlyErrors(t *testing.T) {
 		var log strings.Builder
 		r := get("/")
 		r = r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.UnixAddr{}))
-		handler := WithLog(slog.New(slog.NewJSONHandler(&log, nil)), returning(err))
+		handler := Wrap(slog.New(slog.NewJSONHandler(&log, nil)), noJournals, returning(err))
 		handler.ServeHTTP(httptest.NewRecorder(), r)
 		if got := strings.Count(log.String(), "\n"); got != want {
 			t.Errorf("with the error %v, the log is %q, want %d lines", err, &log, want)
@@ -171,7 +169,7 @@ func (w lineWriter) Write(data []byte) (int, error) {
 func listen(t *testing.T, handle HandlerFunc) (*httptest.Server, lineWriter) {
 	log := make(lineWriter, 10)
 	routes := []Route{{Pattern: "/own", Handle: handle}}
-	handler := Handler(slog.New(slog.NewJSONHandler(log, nil)), nil, maxBodyBytes, routes)
+	handler := Wrap(slog.New(slog.NewJSONHandler(log, nil)), noJournals, Handler(nil, maxBodyBytes, routes))
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	return server, log

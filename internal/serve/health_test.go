@@ -36,7 +36,7 @@ func TestServiceAddsToItsHealth(t *testing.T) {
 	}
 	w := httptest.NewRecorder()
 	routes := []Route{{Pattern: "GET /health", Handle: own}}
-	Handler(discard, nil, maxBodyBytes, routes).ServeHTTP(w, get("/health?from=monitor"))
+	Handler(nil, maxBodyBytes, routes).ServeHTTP(w, get("/health?from=monitor"))
 	const want = `{"commit":"unknown","queue":7,"status":"degraded",`
 	if w.Code != 200 || !strings.HasPrefix(w.Body.String(), want) {
 		t.Errorf("GET /health = %d %s, want 200 %s", w.Code, w.Body, want)
@@ -46,7 +46,7 @@ func TestServiceAddsToItsHealth(t *testing.T) {
 func TestHealthFailsWhileAHandlerIsStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unlock := make(chan bool)
-		handler := Handler(discard, nil, maxBodyBytes, []Route{{
+		handler := Handler(nil, maxBodyBytes, []Route{{
 			Pattern: "/own",
 			Handle:  func(http.ResponseWriter, *http.Request) error { <-unlock; return nil },
 		}})

@@ -13,6 +13,8 @@ import (
 	"net/http"
 	"regexp"
 	"time"
+
+	"dongne/internal/journal"
 )
 
 // NewLog returns a logger that writes JSON lines. It fails unless level, the setting LOG_LEVEL, is
@@ -32,14 +34,14 @@ var requestIDPattern = regexp.MustCompile(`^[\w-]{1,64}$`)
 
 type requestIDKey struct{}
 
-// RequestID returns the ID that [WithLog] has put into a request's context, or else "". Log it as
+// RequestID returns the ID that [Wrap] has put into a request's context, or else "". Log it as
 // request_id in each line about that request.
 func RequestID(ctx context.Context) string {
 	id, _ := ctx.Value(requestIDKey{}).(string)
 	return id
 }
 
-// A logLine is the writer that WithLog passes on. It collects what to log about the request.
+// A logLine is the writer that Wrap passes on. It collects what to log about the request.
 type logLine struct {
 	Recorder
 	id    string
@@ -54,14 +56,14 @@ func (l *logLine) WriteHeader(status int) {
 	l.Recorder.WriteHeader(status)
 }
 
-// WithLog returns a handler that logs one line for each request, and treats a panic in next as a
-// [HandlerFunc] does. A request keeps its ID if it has a valid one, and otherwise gets a new one.
-// The gateway logs each request that it forwards, so a service behind it omits those without an error.
-func WithLog(log *slog.Logger, next http.Handler) http.Handler {
-	recovering := HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
-		next.ServeHTTP(w, r)
-		return nil
-	})
+// Wrap returns a handler that logs one line for each request, holds each response back until dir's
+// records are on disk, and treats a panic as a [HandlerFunc] does. Only a test needs to call it,
+// because [Until] does.
+//
+// A request keeps its ID if it has a valid one, and otherwise gets a new one. The gateway logs each
+// request that it forwards, so a service behind it omits those without an error.
+func Wrap(log *slog.Logger, dir *journal.Dir, next http.Handler) http.Handler {
+	gated := withGate(dir, next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := r.Header.Get(RequestIDHeader)
 		if !requestIDPattern.MatchString(id) {
@@ -73,7 +75,7 @@ func WithLog(log *slog.Logger, next http.Handler) http.Handler {
 			line.level = slog.LevelDebug
 		}
 		defer line.write(log, r, time.Now()) // deferred, because a broken connection is a panic
-		recovering.ServeHTTP(line, r)
+		gated.ServeHTTP(line, r)
 		if line.Status == 0 {
 			line.WriteHeader(200) // An empty response needs its ID too.
 		}

@@ -7,93 +7,11 @@ import (
 	"encoding/json/v2"
 	"errors"
 	"io"
-	"net"
 	"net/http"
-	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 )
-
-// UserPattern matches the names that [Access.WithUser] accepts.
-var UserPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
-
-var forwardingHeader = regexp.MustCompile(`^(Forwarded|Via|X-Forwarded-.*|X-Real-Ip)$`)
-
-// IsLoopback reports whether a host with an optional port names this machine.
-func IsLoopback(address string) bool {
-	host := (&url.URL{Host: address}).Hostname()
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}
-
-// IsDirect reports whether a request shows no sign of a proxy, a tunnel or DNS rebinding. Debian 12's
-// nginx rewrites Host and adds no header by default, so its only sign is HTTP/1.0.
-func IsDirect(r *http.Request) bool {
-	for name := range r.Header {
-		if forwardingHeader.MatchString(name) {
-			return false
-		}
-	}
-	return IsLoopback(r.Host) && r.ProtoAtLeast(1, 1)
-}
-
-// IsFromGateway reports whether a request has arrived at a Unix socket; see [Addr].
-func IsFromGateway(r *http.Request) bool {
-	_, isSocket := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr)
-	return isSocket
-}
-
-// Access has the settings that decide who may use a route.
-type Access struct {
-	UserHeader string // in which a proxy names the user; empty if there is no proxy
-	Admin      string
-}
-
-// UserHeaderUsage is the line of USER_HEADER for [Usage].
-const UserHeaderUsage = `
-  USER_HEADER      the header in which your proxy names the user (X-User, only on localhost)`
-
-// ReadAccess returns the settings USER_HEADER and ADMIN.
-func ReadAccess(getenv func(string) string) Access {
-	return Access{getenv("USER_HEADER"), cmp.Or(getenv("ADMIN"), "admin")}
-}
-
-// A UserHandler is like a [HandlerFunc], but also gets the user who has sent the request.
-type UserHandler func(w http.ResponseWriter, r *http.Request, user string) error
-
-// WithUser returns a handler that calls handle only if a proxy has named the request's user.
-// Without USER_HEADER, it trusts X-User, but only from the gateway or in a direct request, because a
-// proxy would pass that header on from anyone.
-func (a Access) WithUser(handle UserHandler) HandlerFunc {
-	header := cmp.Or(a.UserHeader, "X-User")
-	return func(w http.ResponseWriter, r *http.Request) error {
-		user := strings.Join(r.Header.Values(header), ",")
-		switch {
-		case a.UserHeader == "" && !IsFromGateway(r) && !IsDirect(r):
-			return Errorf(421, "host-not-loopback",
-				"behind a proxy, set USER_HEADER; without one, use localhost and HTTP/1.1")
-		case user == "":
-			return Errorf(401, "unauthenticated", "the header %s is missing; see USER_HEADER", header)
-		case !UserPattern.MatchString(user):
-			return Errorf(400, "user-invalid", "%s must match %s", header, UserPattern)
-		}
-		return handle(w, r, user)
-	}
-}
-
-// ErrNotAdmin rejects a user other than the administrator.
-var ErrNotAdmin = Errorf(403, "scope-missing", "only the user in ADMIN can use this route")
-
-// WithAdmin returns a handler that calls handle only for the administrator.
-func (a Access) WithAdmin(handle HandlerFunc) HandlerFunc {
-	return a.WithUser(func(w http.ResponseWriter, r *http.Request, user string) error {
-		if user != a.Admin {
-			return ErrNotAdmin
-		}
-		return handle(w, r)
-	})
-}
 
 // ReadLimit returns the query parameter limit, or a Problem unless that is from 1 to maxLimit.
 func ReadLimit(r *http.Request, defaultLimit, maxLimit int) (int, error) {

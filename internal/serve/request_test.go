@@ -2,11 +2,8 @@ package serve
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
-	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -20,63 +17,6 @@ func outcome(r *http.Request, handle HandlerFunc) string {
 	var p Problem
 	json.Unmarshal(w.Body.Bytes(), &p)
 	return cmp.Or(p.Code, strings.TrimSpace(w.Body.String()))
-}
-
-func TestAccess(t *testing.T) {
-	proxied := map[string]string{"USER_HEADER": "X-Login", "ADMIN": "kim"}
-	for _, test := range []struct {
-		env                 map[string]string
-		host, header, users string
-		want, wantAdmin     string
-	}{
-		{nil, "localhost", "X-User", "admin", "admin", "ok"},
-		{nil, "127.0.0.1:80", "X-User", "minji", "minji", "scope-missing"},
-		{nil, "[::1]:80", "X-Login", "admin", "unauthenticated", "unauthenticated"},
-		{nil, "localhost", "X-User", "admin admin", "user-invalid", "user-invalid"},
-		{nil, "localhost", "X-User", "a/b", "user-invalid", "user-invalid"},
-		// After DNS rebinding, a browser sends the website's name in Host.
-		{nil, "localhost.example", "X-User", "admin", "host-not-loopback", "host-not-loopback"},
-		{proxied, "shop.example", "X-Login", "kim", "kim", "ok"},
-		{proxied, "shop.example", "X-Login", "admin", "admin", "scope-missing"},
-		{proxied, "localhost", "X-User", "kim", "unauthenticated", "unauthenticated"},
-	} {
-		access := ReadAccess(func(name string) string { return test.env[name] })
-		r := get("http://" + test.host + "/own")
-		r.Header[test.header] = strings.Fields(test.users)
-		got := outcome(r, access.WithUser(func(w http.ResponseWriter, _ *http.Request, user string) error {
-			_, err := io.WriteString(w, user)
-			return err
-		}))
-		gotAdmin := outcome(r, access.WithAdmin(func(w http.ResponseWriter, _ *http.Request) error {
-			_, err := io.WriteString(w, "ok")
-			return err
-		}))
-		if got != test.want || gotAdmin != test.wantAdmin {
-			t.Errorf("WithUser and WithAdmin gave %s and %s for %+v", got, gotAdmin, test)
-		}
-	}
-}
-
-func TestProxyNeedsUserHeader(t *testing.T) {
-	ok := func(w http.ResponseWriter, _ *http.Request) error { return WriteJSON(w, 200, 1) }
-	for _, sign := range []string{
-		"HTTP/1.0", "Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-IP",
-	} {
-		r := get("http://127.0.0.1:8085/own")
-		r.Header.Set("X-User", "admin")
-		if sign == "HTTP/1.0" {
-			r.ProtoMinor = 0
-		} else {
-			r.Header.Set(sign, "a")
-		}
-		socket := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.UnixAddr{})
-		alone, proxied := Access{Admin: "admin"}, Access{UserHeader: "X-User", Admin: "admin"}
-		got := fmt.Sprint(outcome(r, alone.WithAdmin(ok)), " ", outcome(r, proxied.WithAdmin(ok)), " ",
-			outcome(r.WithContext(socket), alone.WithAdmin(ok)))
-		if want := "host-not-loopback 1 1"; got != want {
-			t.Errorf("with %s: alone, with USER_HEADER and at a socket, got %s, want %s", sign, got, want)
-		}
-	}
 }
 
 func TestReadLimit(t *testing.T) {

@@ -17,9 +17,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dongne/internal/journal"
 )
 
-var discard = slog.New(slog.DiscardHandler)
+var (
+	discard    = slog.New(slog.DiscardHandler)
+	noJournals = journal.NewDir("", discard)
+)
 
 func TestAddr(t *testing.T) {
 	for want, env := range map[string]map[string]string{
@@ -36,13 +41,57 @@ func TestAddr(t *testing.T) {
 func TestFailureEndsTheWait(t *testing.T) {
 	used, err := Listen("127.0.0.1:0")
 	must(t, err)
-	err = ListenUntil(t.Context(), discard, &http.Server{Addr: used.Addr().String()})
+	err = ListenUntil(t.Context(), discard, noJournals, &http.Server{Addr: used.Addr().String()})
 	if err == nil || !strings.Contains(err.Error(), "set PORT") {
 		t.Errorf("ListenUntil(a used port) = %v, want an error about PORT", err)
 	}
 	used.Close()
-	if err := Until(t.Context(), discard, &http.Server{}, used); !errors.Is(err, net.ErrClosed) {
+	if err := Until(t.Context(), discard, noJournals, &http.Server{}, used); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("Until(a closed listener) = %v, want that error", err)
+	}
+}
+
+func TestURL(t *testing.T) {
+	for addr, want := range map[string]string{":0": "http://localhost:", "127.0.0.1:0": "http://127.0.0.1:"} {
+		listener, err := Listen(addr)
+		must(t, err)
+		listener.Close()
+		if got := URL(listener); !strings.HasPrefix(got, want) {
+			t.Errorf("URL(%s) = %s, want %sPORT", addr, got, want)
+		}
+	}
+}
+
+// A service needs no further call, even if it uses neither Handler nor HandlerFunc.
+func TestEveryServerHasTheGateAndTheLog(t *testing.T) {
+	dir, log := journal.NewDir("", discard), make(lineWriter, 10)
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", "many") // Only net/http notices this.
+		http.NewResponseController(w).Flush()
+	})}
+	listener, err := Listen("127.0.0.1:0")
+	must(t, err)
+	stopped := make(chan error)
+	go func() { stopped <- Until(t.Context(), slog.New(slog.NewJSONHandler(log, nil)), dir, server, listener) }()
+	defer server.Close()
+	wantStatus := func(want int) {
+		response, err := http.Get(URL(listener))
+		must(t, err)
+		response.Body.Close()
+		if response.StatusCode != want {
+			t.Errorf("GET / = %s, want %d", response.Status, want)
+		}
+	}
+	wantStatus(200)
+	<-log // "listening"
+	if got := <-log; !strings.Contains(got, `"level":"ERROR","msg":"http: invalid Content-Length`) {
+		t.Errorf("the log has %s, want the error of net/http", got)
+	}
+
+	dir.Close()
+	wantStatus(503)
+	if err := <-stopped; !errors.Is(err, journal.ErrFailed) {
+		t.Errorf("Until() = %v, want the journals' failure", err)
 	}
 }
 
@@ -67,7 +116,8 @@ func connect(ctx context.Context, text string, work time.Duration) (net.Conn, ch
 		time.Sleep(work)
 	})}
 	listener, stopped := make(pipeListener), make(chan error, 1)
-	go func() { stopped <- errors.Join(Until(ctx, discard, server, listener), Shutdown(server)) }()
+	dir := journal.NewDir("", discard)
+	go func() { stopped <- errors.Join(Until(ctx, discard, dir, server, listener), Shutdown(server)) }()
 	client, conn := net.Pipe()
 	listener <- conn
 	fmt.Fprint(client, text)
@@ -189,7 +239,7 @@ func (s service) wantExit(want string) {
 
 func TestArguments(t *testing.T) {
 	s := startService(t, "", "--help")
-	s.wantLines("The settings", "  HOST, PORT", "  DATA_DIR         the data directory (data/own)")
+	s.wantLines("The settings", "  HOST, PORT", "  DATA_DIR         the directory of the data")
 	s.wantExit("exit status 0")
 
 	s = startService(t, "", "-port", "1")
@@ -213,16 +263,16 @@ func TestSecondSignalEndsTheProcess(t *testing.T) {
 }
 
 func TestGatewayTakesThePlaceOfSignals(t *testing.T) {
-	s := startService(t, "DONGNE_IGNORE_SIGNALS=1")
+	s := startService(t, "")
 	s.wantLines("running")
 	s.stdin.Close()
-	s.wantRunning(syscall.SIGTERM, os.Interrupt)
+	s.wantRunning()
 	s.control.Close()
 	s.wantExit("exit status 1")
 
-	s = startService(t, "DONGNE_WATCH_STDIN=1")
+	s = startService(t, "DONGNE_SOCKET=/a/chat")
 	s.wantLines("running")
-	s.wantRunning()
+	s.wantRunning(syscall.SIGTERM, os.Interrupt)
 	s.stdin.Close()
 	s.wantLines("stopping")
 	s.control.Close()

@@ -1,17 +1,20 @@
-package journal
+package serve
 
 import (
-	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
-	"time"
+
+	"dongne/internal/journal"
 )
 
 func TestGateHidesTheStateAfterAFailure(t *testing.T) {
-	const replaced = "complete 503 " + failedResponse
+	const replaced = `complete 503 {"status":503,"code":"outcome-unknown",` +
+		`"detail":"a write has failed, but may still take effect"}` + "\n"
 	for name, test := range map[string]struct {
 		before, after func(http.ResponseWriter)
 		want          string
@@ -27,28 +30,30 @@ func TestGateHidesTheStateAfterAFailure(t *testing.T) {
 		"complete": {respond(201, "a"), nothing, "complete 201 a"},
 		"failure":  {after: respond(500, "a"), want: "complete 500 a"},
 	} {
-		dir, w := NewDir(t.TempDir(), discard), httptest.NewRecorder()
-		handler := dir.Gate(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		var log strings.Builder
+		dir, w := journal.NewDir(t.TempDir(), discard), httptest.NewRecorder()
+		handler := Wrap(slog.New(slog.NewJSONHandler(&log, nil)), dir, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "1")
-			w.Header().Set("X-Request-Id", "r1")
 			if test.before != nil {
 				test.before(w)
 			}
-			dir.fail(errors.New("the disk is full"))
+			dir.Close() // It now fails as after a disk's error.
 			test.after(w)
 		}))
 		outcome := "broken"
 		func() {
 			defer func() { recover() }()
-			handler.ServeHTTP(w, nil)
+			handler.ServeHTTP(w, get("/"))
 			outcome = "complete"
 		}()
 		if got := fmt.Sprint(outcome, " ", w.Code, " ", w.Body); got != test.want {
 			t.Errorf("%s: the response is %s, want %s", name, got, test.want)
 		}
-		got := fmt.Sprint(w.Header())
-		if w.Code == 503 && got != "map[Content-Type:[application/problem+json] X-Request-Id:[r1]]" {
-			t.Errorf("%s: the 503 has the header %s, want only its type and the ID", name, got)
+		if w.Code == 503 {
+			wantLine(t, log.String(), line{"ERROR", 503})
+			if w.Header().Get("Content-Length") != "" || w.Header().Get(RequestIDHeader) == "" {
+				t.Errorf("%s: the 503 has the header %v, want the ID, and no length", name, w.Header())
+			}
 		}
 	}
 }
@@ -62,13 +67,13 @@ func (w *statusWriter) WriteHeader(status int) { w.statuses = append(w.statuses,
 
 func TestGateSendsEachStatusOnce(t *testing.T) {
 	w := &statusWriter{ResponseRecorder: httptest.NewRecorder()}
-	NewDir(t.TempDir(), discard).Gate(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	Wrap(discard, noJournals, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(103)
 		w.WriteHeader(201)
 		w.WriteHeader(409)
 		write(w)
 		write(w)
-	})).ServeHTTP(w, nil)
+	})).ServeHTTP(w, get("/"))
 	if want := []int{103, 201}; !slices.Equal(w.statuses, want) {
 		t.Errorf("the statuses are %v, want %v", w.statuses, want)
 	}
@@ -83,19 +88,20 @@ func TestGateWaitsForTheDisk(t *testing.T) {
 		"flush":  {respond(201, ""), flush},
 		"stream": {respond(200, "a"), write},
 	} {
-		path := newPath(t)
-		s := mustStart[int](t, path)
+		dir := journal.NewDir(t.TempDir(), discard)
+		defer dir.Close()
+		j, err := journal.Open(dir, "journal", func(string) {})
+		must(t, err)
 		w := watchedWriter{httptest.NewRecorder(), func() {
-			if FileSize(path) < s.Size() {
+			if journal.FileSize(dir.Path+"/journal") < j.Size() {
 				t.Errorf("%s: the response has passed before the record was written", name)
 			}
 		}}
-		s.dir.Gate(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		Wrap(discard, dir, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			test.before(w)
-			time.AfterFunc(10*time.Millisecond, holdWrites(s.dir)) // a slow disk
-			must(t, s.Add(1))
+			must(t, j.Add(strings.Repeat("a", 3*journal.MaxSyncBytes))) // This takes four syncs.
 			test.after(w)
-		})).ServeHTTP(w, nil)
+		})).ServeHTTP(w, get("/"))
 		w.check()
 	}
 }

@@ -1,40 +1,35 @@
-package journal
+package serve
 
 import (
 	"cmp"
-	"io"
 	"net/http"
+
+	"dongne/internal/journal"
 )
 
-// These repeat package serve, because neither package imports the other.
-const (
-	requestIDHeader = "X-Request-Id"
-	failedResponse  = `{"status":503,"code":"outcome-unknown",` +
-		`"detail":"a write has failed, but may still take effect"}` + "\n"
-)
-
-// Gate returns a handler that calls [Dir.Sync] before each part of a response. After a failure,
-// memory can have a record that the disk lacks, and a retry would see it as a success. The client
-// then gets a 503, or a broken connection if its response has started. A status of 500 or more
-// reveals no state, so it always passes.
-func (d *Dir) Gate(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		gate := &gatedWriter{ResponseWriter: w, dir: d}
+// withGate returns a handler that calls [journal.Dir.Sync] before each part of a response. After a
+// failure, memory can have a record that the disk lacks, and a retry would see it as a success. The
+// client then gets a 503, or a broken connection if its response has started. A status of 500 or
+// more reveals no state, so it always passes.
+func withGate(dir *journal.Dir, next http.Handler) HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		gate := &gatedWriter{ResponseWriter: w, dir: dir}
 		next.ServeHTTP(gate, r)
 		if !gate.hasStarted {
 			gate.pass() // An empty response is a success too.
 		}
-	})
+		return nil
+	}
 }
 
 // A gatedWriter holds the status back until the body starts, so that both wait for the same sync.
 type gatedWriter struct {
 	http.ResponseWriter
-	dir    *Dir
+	dir    *journal.Dir
 	status int
 
 	hasStarted bool
-	isReplaced bool // by failedResponse
+	isReplaced bool // by a 503
 }
 
 // pass waits for the disk, starts the response, and reports whether the handler's body may follow.
@@ -50,14 +45,9 @@ func (w *gatedWriter) pass() bool {
 	case err != nil && w.hasStarted:
 		panic(http.ErrAbortHandler)
 	case err != nil:
-		id := w.Header().Get(requestIDHeader)
-		w.dir.log.Error("replacing a response with 503", "request_id", id, "error", err)
 		w.isReplaced = true
 		clear(w.Header())
-		w.Header().Set(requestIDHeader, id)
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.ResponseWriter.WriteHeader(503)
-		io.WriteString(w.ResponseWriter, failedResponse)
+		writeError(w.ResponseWriter, err)
 	case !w.hasStarted && w.status != 0:
 		w.ResponseWriter.WriteHeader(w.status)
 	}

@@ -1,0 +1,174 @@
+// This file finds a request's user. A name is trusted in only three cases: the gateway has sent it
+// to the service's private socket, a proxy has put it into USER_HEADER, or it comes with the key.
+
+package serve
+
+import (
+	"cmp"
+	"crypto/rand"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+
+	"dongne/internal/journal"
+)
+
+// KeyFile is the name of the access key's file in a data directory.
+const KeyFile = "access-key"
+
+var keyPattern = regexp.MustCompile(`^[\w-]{16,}$`)
+
+// A Key is a program's access key. It proves that a client can read the program's data directory.
+type Key struct{ Secret, Path string }
+
+// OpenKey reads the key in dir. At the first startup, it creates one.
+func OpenKey(dir *journal.Dir) (Key, error) {
+	path := filepath.Join(dir.Path, KeyFile)
+	if err := journal.CreateFile(path, nil); err != nil {
+		return Key{}, err
+	}
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return Key{}, err
+	}
+	defer file.Close()
+	// Processes without journals can share a directory, and must not create two keys.
+	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX); err != nil {
+		return Key{}, fmt.Errorf("cannot lock %s: %w", path, err)
+	}
+	data, err := io.ReadAll(file)
+	if err == nil && len(data) == 0 {
+		data = []byte(rand.Text() + "\n")
+		err = journal.AppendFile(path, data)
+	}
+	key := Key{strings.TrimSpace(string(data)), path}
+	if err == nil && !keyPattern.MatchString(key.Secret) {
+		err = fmt.Errorf("the key in %s must match %s; delete it to get a new one", path, keyPattern)
+	}
+	return key, err
+}
+
+// Check returns a 401 unless the key is the request's password in HTTP Basic authentication. Do not
+// add the header WWW-Authenticate, because a browser would then remember the key, and attach it to
+// other sites' forms.
+func (k Key) Check(r *http.Request) error {
+	_, password, _ := r.BasicAuth()
+	if password == "" || subtle.ConstantTimeCompare([]byte(password), []byte(k.Secret)) != 1 {
+		return Errorf(401, "unauthenticated", "send the access key as the password of HTTP Basic "+
+			"authentication, with any user's name, as in: curl -u anna:$(cat %s)", k.Path)
+	}
+	return nil
+}
+
+// HasToken reports whether a request has a bearer token, which only auth can check.
+func HasToken(r *http.Request) bool {
+	return strings.HasPrefix(strings.ToLower(r.Header.Get("Authorization")), "bearer ")
+}
+
+// IsFromGateway reports whether a request has arrived at a Unix socket; see [Addr].
+func IsFromGateway(r *http.Request) bool {
+	_, isSocket := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr)
+	return isSocket
+}
+
+// Access decides who may use a route.
+type Access struct {
+	UserHeader string // in which a proxy names the user; empty if there is no proxy
+	Admin      string
+	Key        Key
+}
+
+// UserHeaderUsage is the line of USER_HEADER for [Usage].
+const UserHeaderUsage = `
+  USER_HEADER      the header in which your proxy names the user (none, so clients need the key)`
+
+// OpenAccess returns the settings USER_HEADER and ADMIN, and the result of [OpenKey].
+func OpenAccess(getenv func(string) string, dir *journal.Dir) (Access, error) {
+	key, err := OpenKey(dir)
+	return Access{getenv("USER_HEADER"), cmp.Or(getenv("ADMIN"), "admin"), key}, err
+}
+
+// UserPattern matches the names that [Access.WithUser] accepts. They can be as long as a subject in
+// OpenID Connect, such as auth0|64f1c2.
+var UserPattern = regexp.MustCompile(`^[!-~]{1,255}$`)
+
+// A UserHandler is like a [HandlerFunc], but also gets the user who has sent the request.
+type UserHandler func(w http.ResponseWriter, r *http.Request, user string) error
+
+// WithUser returns a handler that calls handle only if it can trust the name of the request's user.
+func (a Access) WithUser(handle UserHandler) HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		user, err := a.findUser(r)
+		if err != nil {
+			return err
+		}
+		if !UserPattern.MatchString(user) {
+			return Errorf(400, "user-invalid", "send one user's name that matches %s", UserPattern)
+		}
+		return handle(w, r, user)
+	}
+}
+
+func (a Access) findUser(r *http.Request) (string, error) {
+	if IsFromGateway(r) {
+		return userIn(r, "X-User")
+	}
+	if a.UserHeader == "" {
+		user, _, _ := r.BasicAuth()
+		return user, errors.Join(a.Key.Check(r), checkOrigin(r))
+	}
+	// The proxy may accept a cookie, which a browser attaches to another site's form. For any other
+	// write, the browser needs the proxy's permission.
+	isForm := r.Method == "POST" && !IsJSON(r)
+	if err := checkOrigin(r); err != nil && isForm {
+		return "", err
+	}
+	return userIn(r, a.UserHeader)
+}
+
+func userIn(r *http.Request, header string) (string, error) {
+	user := strings.Join(r.Header.Values(header), " ") // UserPattern rejects the space.
+	if user == "" {
+		return "", Errorf(401, "unauthenticated", "the header %s is missing; see USER_HEADER", header)
+	}
+	return user, nil
+}
+
+// checkOrigin fails for a write that another site's page has sent.
+func checkOrigin(r *http.Request) error {
+	if err := new(http.CrossOriginProtection).Check(r); err != nil {
+		return Errorf(403, "cross-origin", "%v", err)
+	}
+	return nil
+}
+
+// ErrNotAdmin rejects a user other than the administrator.
+var ErrNotAdmin = Errorf(403, "scope-missing", "only the user in ADMIN can use this route")
+
+// WithAdmin returns a handler that calls handle only for the administrator.
+func (a Access) WithAdmin(handle HandlerFunc) HandlerFunc {
+	return a.WithUser(func(w http.ResponseWriter, r *http.Request, user string) error {
+		if user != a.Admin {
+			return ErrNotAdmin
+		}
+		return handle(w, r)
+	})
+}
+
+// WithOperator is like [Access.WithAdmin], but also admits anyone with the key.
+func (a Access) WithOperator(handle HandlerFunc) HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if a.Key.Check(r) == nil {
+			return handle(w, r)
+		}
+		return a.WithAdmin(handle)(w, r)
+	}
+}
