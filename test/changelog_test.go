@@ -31,7 +31,7 @@ func TestStoredDirectoriesAreRenamed(t *testing.T) {
 		if got := owner.MustRun(t, "-c", step); got != "data/pay exists, so data/minipay stays\n" {
 			t.Errorf("%s printed %q, want only the message about pay", shell, got)
 		}
-		owner.MustRun(t, "-ec", "rm data/pay/journal; rmdir data/pay\n"+step)
+		owner.MustRun(t, "-ec", "rm data/pay/journal data/pay/access-key; rmdir data/pay\n"+step)
 
 		authLogIn(start("auth").Client(t), "minji")
 		for name, path := range map[string]string{
@@ -43,6 +43,19 @@ func TestStoredDirectoriesAreRenamed(t *testing.T) {
 		shop := start("dongne", "-shop").Client(t)
 		shop.Bearer(gatewayToken(shop, "admin")).Get("/search/search").WantText(`"admin:kept"`)
 	}
+}
+
+// The archive has the example of 0.17.0's docs/add-a-service.md, and anna's profile.
+func TestOwnServiceIsPorted(t *testing.T) {
+	t.Parallel()
+	m := ownedModule{t, unpackStored(t, "gateway", release0170)}
+	must(t, os.CopyFS(m.dir, os.DirFS(newOwnedModule(t).dir)))
+	m.editWithDiff("profiles/main.go", m.find("CHANGELOG.md", "(?s)```diff\n(.*?)```"))
+	m.run("go vet ./profiles && go build -o bin/ ./profiles", 0, "")
+
+	p := &Process{Binary: m.dir + "/bin/profiles", Dir: m.dir}
+	p.Start(t)
+	p.Client(t).As("bo").Get("/users/anna").WantBody(`{"text":"I fix bikes."}`)
 }
 
 // The archive has a shop that 0.16.0 generated, with the fee, the favorites and the pins of that

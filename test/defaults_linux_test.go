@@ -66,21 +66,20 @@ func main() {
 }
 `
 
-func TestOwnServerUsesASocketOrAPort(t *testing.T) {
+func TestOwnServerMustUseItsSocket(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
-	addrs := map[string]string{
-		"tcp": `os.Getenv("HOST")+":"+os.Getenv("PORT")`, "unix": `os.Getenv("DONGNE_SOCKET")`,
-	}
-	for network, addr := range addrs {
-		m.write(network+"/main.go", fmt.Sprintf(ownServer, `"`+network+`", `+addr))
-		m.edit("main.go", sourceEdit{`"search": {},`, `"search": {}, "` + network + `": {},`})
-	}
-	c := m.startWithBackup().Client(t)
+	m.edit("main.go", sourceEdit{`"search": {},`, `"search": {}, "own": {},`})
+	m.write("own/main.go", fmt.Sprintf(ownServer, `"unix", os.Getenv("DONGNE_SOCKET")`))
+	p := m.startWithBackup()
+	c := p.Client(t)
 	c.Get("/health").Want(200)
-	for network := range addrs {
-		c.Bearer(gatewayToken(c, "anna")).Get("/" + network + "/").WantBody("anna at " + network)
-	}
+	c.Bearer(gatewayToken(c, "anna")).Get("/own/").WantBody("anna at unix")
+	p.End(t)
+
+	m.write("own/main.go", fmt.Sprintf(ownServer, `"tcp", "127.0.0.1:0"`))
+	m.run("go build -o bin/app/ ./own", 0, "")
+	wantExit(t, p.Run(t, p.Args...), "instead of DONGNE_SOCKET")
 }
 
 func TestShopHasABackupByDefault(t *testing.T) {

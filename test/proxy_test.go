@@ -4,6 +4,8 @@ package test
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,6 +41,21 @@ func TestProxyIdentifiesTheCaller(t *testing.T) {
 	})
 }
 
+func TestProxyGivesTheTokenOnlyToAuth(t *testing.T) {
+	forEachProxy(t, func(t *testing.T, proxy string) {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprint(w, r.Header.Get("X-Auth-Request-User"), r.Header.Get("Authorization"))
+		}))
+		defer server.Close()
+		echo := &Process{}
+		echo.addr.Store(server.Listener.Addr().String())
+		c := startProxy(t, proxy, startService(t, "auth"), echo, echo)
+		c = c.Bearer(logInAtProxy(c))
+		c.Get("/rooms").WantBody("anna")
+		c.Get("/pay/accounts").WantBody("anna")
+	})
+}
+
 func TestProxyAcceptsTheCookieOnlyForTheStream(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
 		chat := startService(t, "chat", proxyUserHeader)
@@ -61,30 +78,23 @@ func TestProxyRejectsAllAfterAMissedSetting(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
 		pay := startService(t, "pay")
 		c := startProxy(t, proxy, startService(t, "auth"), pay, pay)
-		c = c.Bearer(logInAtProxy(c)).As("admin").With("Idempotency-Key", "1")
+		c = c.Bearer(logInAtProxy(c)).With("X-User", "admin", "Idempotency-Key", "1")
 		c.Get("/health").Want(200) // The proxy accepts the token.
-		c.Post("/accounts", proxyAsset).Want(421)
-		c.Post("/pay/accounts", proxyAsset).Want(421)
+		c.Post("/accounts", proxyAsset).Want(401).WantText("access-key")
+		c.Post("/pay/accounts", proxyAsset).Want(401).WantText("access-key")
 	})
 }
 
 func TestPlainProxyCreatesNoMoney(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
-		startPlain := func(p *Process) Client {
-			block := map[string]string{
-				"nginx": "server { listen 127.0.0.1:8080; location / { proxy_pass %s; } }",
-				"caddy": ":8080 {\nbind 127.0.0.1\nreverse_proxy %s\n}",
-			}[proxy]
-			return launchProxy(t, proxy, t.TempDir(), fmt.Sprintf(block, p.URL()))
-		}
-		startPlain(startService(t, "pay")).As("admin").Post("/accounts", proxyAsset, "Idempotency-Key", "1").
-			WantProblem(421, "host-not-loopback")
-
-		demo := newGateway(t)
-		demo.Args = []string{"-demo"}
-		demo.Start(t)
-		c := startPlain(demo)
-		c.Bearer(gatewayToken(c, "anna")).Post("/shop/wallet", nil).WantProblem(421, "host-not-loopback")
+		block := map[string]string{ // With HTTP/1.1, nothing shows that nginx has sent a request.
+			"nginx": "server { listen 127.0.0.1:8080; location / { proxy_http_version 1.1; proxy_pass %s; } }",
+			"caddy": ":8080 {\nbind 127.0.0.1\nreverse_proxy %s\n}",
+		}[proxy]
+		c := launchProxy(t, proxy, t.TempDir(), fmt.Sprintf(block, startService(t, "pay").URL()))
+		c = c.With("X-User", "admin", "Idempotency-Key", "1")
+		c.Post("/accounts", proxyAsset).WantProblem(401, "unauthenticated")
+		c.Get("/debug/vars").WantProblem(401, "unauthenticated")
 	})
 }
 
@@ -98,7 +108,7 @@ func TestProxyPassesTheLargestUpload(t *testing.T) {
 			"geometry":{"type":"Polygon","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}}]}`
 		body := strings.Repeat(" ", 64<<20-len(regions)) + regions
 		// The second service inherits the limit of the first, so this checks both.
-		c.Post("/pay/datasets?id=id&name=name", body).Want(202)
+		c.Post("/pay/datasets?id=id&name=name", body).Want(204)
 	})
 }
 

@@ -179,7 +179,7 @@ func TestAddedServiceInManual(t *testing.T) {
 	m.restoreAndStart(p)
 	wantProfile()
 
-	alone := &Process{Binary: m.dir + "/bin/app/profiles", Dir: t.TempDir()}
+	alone := &Process{Binary: m.dir + "/bin/app/profiles", Dir: m.dir}
 	alone.Start(t)
 	got := m.do(strings.ReplaceAll(block("sh"), "127.0.0.1:8087", alone.Addr()))
 	if want := `{"text":"I fix bikes."}` + "\n"; got != want {

@@ -37,7 +37,8 @@ func TestOneOfSimultaneousStartsWins(t *testing.T) {
 func TestFailedWriteEndsTheProcess(t *testing.T) {
 	binary := program(t, "pay")
 	p := &Process{
-		Binary: "sh", Args: []string{"-c", `ulimit -f 4; exec "$0"`, binary}, Dir: t.TempDir(),
+		Binary: "sh", Args: []string{"-c", `ulimit -f 4; exec "$0"`, binary},
+		Dir: t.TempDir(), Env: []string{"DATA_DIR=data"},
 	}
 	p.Start(t)
 	open := func(n int) (*Reply, error) {
@@ -101,7 +102,7 @@ func TestEachProgramCanBeOperated(t *testing.T) {
 	for _, name := range append([]string{"dongne"}, services...) {
 		p := &Process{Binary: program(t, name), Dir: t.TempDir(), Env: []string{"LOG_LEVEL=error"}}
 		p.Start(t)
-		p.AwaitLine(t, "Open "+p.URL()+"/")
+		p.AwaitLine(t, "Open .*"+p.URL()+"/")
 		c := p.Client(t)
 		c.Get("/health", "X-Request-Id", "r1").WantText(`"uptime_seconds"`).WantHeader("X-Request-Id", "r1")
 		paths := []string{"/debug/vars", "/debug/pprof/heap"}
@@ -111,10 +112,8 @@ func TestEachProgramCanBeOperated(t *testing.T) {
 			}
 		}
 		for _, path := range paths {
-			c.Get(path).Want(200)
-			if reply := c.Get(path, "X-Forwarded-For", "192.0.2.1"); reply.Status < 400 {
-				t.Errorf("%s serves %s through a proxy", name, path)
-			}
+			c.As("").Get(path).Want(200)
+			c.Get(path, "X-User", "admin").WantProblem(401, "unauthenticated")
 		}
 		p.End(t)
 		if got := strings.Count(p.Stdout(), "\n"); got != 1 {

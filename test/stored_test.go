@@ -30,6 +30,7 @@ const (
 	release0130 = "0843735b" // added the journals of the shop's features
 	release0150 = "3eb9b19d" // added the paid feature to the manual
 	release0160 = "8e77906b" // the last one without a default backup
+	release0170 = "fedf7194" // the last one without access keys
 
 	withTransfers = "602b2be3" // added a sale's transfers, and follows auth's record of the administrator
 	withQueue     = "c8722a4f" // added the queue of audit lines, and follows the saved indexes of logs
@@ -293,6 +294,40 @@ func TestShopStoredWithAndWithoutBackup(t *testing.T) {
 		anna.Post("/pay/transfers", deposit, "Idempotency-Key", "receipt-1").Want(201)
 		anna.Get("/pay/accounts/acct_bo:KRW").WantText(`"4000"`)
 	}
+}
+
+// The shop was killed, once while pay was starting. Bo deposited 5,000, bought anna:bike for 1,000,
+// and wrote to anna. The defaults of encoding/json/v2 would reject geo's file and a line in logs.
+func TestStoredRequestsAreRecognized(t *testing.T) {
+	const room = "/rooms/0664aa383a18e5-n1-KMP2JMQ4KTC5"
+	check := func(as func(service, user string) Client) {
+		retry := func(c Client, path, key, body string) {
+			c.Post(path, body, "Idempotency-Key", key).Want(201).WantHeader("Idempotency-Replayed", "true")
+		}
+		// The first request had the amount "05000".
+		retry(as("pay", "admin"), "/transfers", "receipt-1", payBody("shop-cash", "acct_bo:KRW", 5000))
+		retry(as("chat", "bo"), "/rooms", "room", `{"Kind":"group","members":["anna"]}`)
+		retry(as("chat", "bo"), room+"/messages", "message", `{"text":"half of an emoji: \ud83d"}`)
+		as("pay", "bo").Get("/accounts/acct_bo:KRW").WantText(`"4000"`)
+		as("geo", "bo").Get("/lookup?lon=0.5&lat=0.5").WantText("Home")
+		as("search", "bo").Get("/search").WantText("anna:lamp")
+		as("logs", "admin").Get("/search?q=twice").WantText(`"msg":"twice","msg":"kept`)
+	}
+
+	dir := unpackStored(t, "gateway", release0170) + "/data/dongne"
+	authLogIn(startService(t, "auth", "DATA_DIR="+dir+"/auth").Client(t), "bo")
+	clients := map[string]Client{}
+	for _, service := range services[1:] {
+		clients[service] = startService(t, service, "DATA_DIR="+dir+"/"+service).Client(t)
+	}
+	check(func(service, user string) Client { return clients[service].As(user) })
+
+	c := startShop(t, "DATA_DIR="+unpackStored(t, "gateway", release0170)+"/data/dongne").Client(t)
+	tokens := map[string]string{"admin": gatewayToken(c, "admin"), "bo": gatewayToken(c, "bo")}
+	c.Bearer(tokens["bo"]).Post("/shop/purchases", `{"listing":"anna:bike","price":1000}`).Want(204)
+	check(func(service, user string) Client {
+		return newClient(t, c.URL+"/"+service).Bearer(tokens[user])
+	})
 }
 
 // The shop had a fee of 10%, and its ADMIN changed from boss to carol. The journals' last lines were
