@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"dongne/full/internal/serve/servetest"
-	"dongne/full/internal/testutil/testwait"
 )
 
 var gatewayServices = strings.Fields("auth chat geo logs pay search")
@@ -78,12 +77,8 @@ func TestGatewayMatchesFullGateway(t *testing.T) {
 		const borders = `{"type":"FeatureCollection","features":[{"type":"Feature","properties":` +
 			`{"code":"w","name":"West"},"geometry":{"type":"Polygon","coordinates":` +
 			`[[[126,37],[127,37],[127,38],[126,37]]]}}]}`
-		const lookup = "/geo/lookup?lon=126.9&lat=37.1"
-		unrecorded(admin).Post("/geo/datasets?id=code&name=name&activate=true&force=true", borders).Want(202)
-		testwait.Eventually(t, "the borders are active", func() bool {
-			return unrecorded(admin).Get(lookup).Status == 200
-		})
-		anna.Get(lookup).WantText("West")
+		uploadBorders(admin, small, "/geo", borders)
+		anna.Get("/geo/lookup?lon=126.9&lat=37.1").WantText("West")
 		anna.Put("/search/documents/a:b%20c", `{"title":"bike","region":"w"}`).Want(403)
 		admin.Put("/search/documents/a:b%20c", `{"title":"bike","region":"w"}`).Want(200)
 		unrecorded(anna).Get("/search/search?q=bike&region=w").WantText(`"a:b c"`) // The seller differs.

@@ -12,8 +12,6 @@ import (
 	"dongne/full/internal/testutil/testwait"
 )
 
-const geoUpload = "/datasets?id=code&name=name&activate=true&force=true"
-
 // West and East share a slanted border. West has a lake and an enclave of East. Town overlaps both.
 const geoBorders = `{"type":"FeatureCollection","features":[
 {"type":"Feature","properties":{"code":11.0,"name":"West"},"geometry":{"type":"Polygon",
@@ -25,22 +23,29 @@ const geoBorders = `{"type":"FeatureCollection","features":[
 {"type":"Feature","properties":{"code":"t","name":"Town"},"geometry":{"type":"Polygon",
  "coordinates":[[[0,-2],[3,-2],[3,0],[0,0],[0,-2]]]}}]}`
 
-type geoRun struct{ ID, State string }
+// uploadBorders makes a file's regions active. The two modules' uploads differ, so compare ignores
+// these requests.
+func uploadBorders(admin servetest.Client, small *servetest.Process, prefix, file string) {
+	admin = unrecorded(admin)
+	path := prefix + "/datasets?id=code&name=name"
+	if admin.URL == small.URL() {
+		admin.Post(path, file).Want(204)
+		return
+	}
+	type run struct{ ID, State string }
+	started := servetest.Decode[run](admin.Post(path+"&activate=true&force=true", file).Want(202))
+	testwait.Eventually(admin.T, "the run is done", func() bool {
+		return servetest.Decode[run](admin.Get(prefix+"/runs/"+started.ID)).State == "done"
+	})
+}
 
 func TestGeoMatchesFullService(t *testing.T) {
-	compare(t, startSmall(t, "geo"), startFull(t, "geo"), func(c servetest.Client) {
-		upload := func(file string) {
-			run := servetest.Decode[geoRun](c.As("admin").Post(geoUpload, file).Want(202))
-			testwait.Eventually(t, "the run ends", func() bool {
-				return servetest.Decode[geoRun](unrecorded(c).Get("/runs/"+run.ID)).State != "running"
-			})
-			c.Get("/runs/" + run.ID).WantText(`"state":"done"`)
-		}
+	small := startSmall(t, "geo")
+	compare(t, small, startFull(t, "geo"), func(c servetest.Client) {
+		upload := func(file string) { uploadBorders(c.As("admin"), small, "", file) }
 		c.Get("/lookup?lon=0&lat=0").Want(404)
 		c.Get("/regions/t").Want(404)
 		c.Get("/regions").Want(404)
-		c.Get("/runs/1").Want(404)
-		c.As("admin").Post(geoUpload+"&color=red", geoBorders).Want(400)
 		upload(geoBorders)
 
 		// This grid includes every corner of the mainland, and points on every edge.
@@ -66,5 +71,5 @@ func TestGeoMatchesFullService(t *testing.T) {
 		upload(strings.Replace(geoBorders, `"t"`, `"city"`, 1))
 		c.Get("/lookup?lon=1&lat=-1").WantText("city")
 		c.Get("/regions/t").Want(404)
-	}, "state", "coordinates", "next") // The full service builds in the background, and redraws the rings.
+	}, "coordinates", "next") // The full service redraws the rings.
 }

@@ -15,7 +15,7 @@ import (
 	"dongne/full/internal/testutil/testcheck"
 )
 
-// A sourceEdit replaces text that occurs once in a small service's main.go.
+// A sourceEdit replaces text that occurs once in a file of the root module.
 type sourceEdit struct{ old, new string }
 
 // buildNode builds a small service with its adapter and with edits, and returns the executable's path.
@@ -40,7 +40,7 @@ func applyEdits(t *testing.T, source string, edits []sourceEdit) string {
 	t.Helper()
 	for _, edit := range edits {
 		if count := strings.Count(source, edit.old); count != 1 {
-			t.Fatalf("main.go has %q %d times, want once", edit.old, count)
+			t.Fatalf("the source has %q %d times, want once", edit.old, count)
 		}
 		source = strings.Replace(source, edit.old, edit.new, 1)
 	}
@@ -48,39 +48,38 @@ func applyEdits(t *testing.T, source string, edits []sourceEdit) string {
 }
 
 // tutorialCheck returns the options of the tutorial's command for a service, and its deliberate bug.
-func tutorialCheck(t *testing.T, service string) (options string, bug sourceEdit) {
+func tutorialCheck(t *testing.T, service string) (options string, bug []sourceEdit) {
 	tutorial := strings.ReplaceAll(readFile(t, "../../maelstrom/README.md"), "\\\n", "")
 	_, rest, _ := strings.Cut(tutorial, "maelstrom test --bin ../bin/"+service+"node ")
 	options, _, _ = strings.Cut(rest, "\n")
 	return options, firstDiff(rest)
 }
 
-// moreChecks kill chat's nodes, and make transfers. The last one loses only replies to successful
-// writes, which catches a retry that pays again.
+// moreChecks kill chat's nodes. Pay has none, because its adapter lacks the holds of the workload bank.
 var moreChecks = map[string][]string{
 	"chat": {
 		"-w broadcast --causal --node-count 3 --latency 20 --rate 100 --time-limit 10 " +
 			"--nemesis partition,kill --nemesis-interval 2 --nemesis-seed 13",
 	},
-	"pay": {
-		"-w bank --node-count 3 --concurrency 2n --rate 200 --time-limit 10 " +
-			"--nemesis store-partition --nemesis-interval 0.5",
-		"-w bank --rate 200 --time-limit 15 --recovery 1 --nemesis lost-reply --nemesis-interval 0.5",
-	},
 }
 
-func firstDiff(markdown string) (edit sourceEdit) {
+// firstDiff returns an edit for each hunk of a page's first diff. A line "@@" separates the hunks.
+func firstDiff(markdown string) (edits []sourceEdit) {
 	_, diff, _ := strings.Cut(markdown, "```diff\n")
 	diff, _, _ = strings.Cut(diff, "```")
-	for line := range strings.Lines(diff) {
-		if line[0] != '+' {
-			edit.old += line[1:]
+	for hunk := range strings.SplitSeq(diff, "@@\n") {
+		var edit sourceEdit
+		for line := range strings.Lines(hunk) {
+			if line[0] != '+' {
+				edit.old += line[1:]
+			}
+			if line[0] != '-' {
+				edit.new += line[1:]
+			}
 		}
-		if line[0] != '-' {
-			edit.new += line[1:]
-		}
+		edits = append(edits, edit)
 	}
-	return edit
+	return edits
 }
 
 // runHarness checks a node with a fixed seed.
@@ -100,7 +99,7 @@ func TestHarnessChecks(t *testing.T) {
 			checks := append([]string{first}, moreChecks[service]...)
 			healthy, _, _ := strings.Cut(checks[0], "--nemesis")
 			correct := buildNode(t, service)
-			exercise := buildNode(t, service, bug)
+			exercise := buildNode(t, service, bug...)
 
 			var runs sync.WaitGroup // A run mostly waits, so it need not count toward -parallel.
 			defer runs.Wait()
@@ -150,21 +149,19 @@ func TestLedgerRulesAreNeverInvalid(t *testing.T) {
 	var runs sync.WaitGroup // A run mostly waits, so it need not count toward -parallel.
 	defer runs.Wait()
 	for i, c := range []struct {
-		node, workload string
-		code           int
-		text           string
+		node string
+		code int
+		text string
 	}{
-		{extra, "bank", 0, "VALID"},
-		{extra, "g-counter", 0, "VALID"},
-		{some, "g-counter", 0, "VALID"},
-		{all, "bank", 255, "deposit-limit: not this amount"},
-		{all, "g-counter", 2, "no add was acknowledged"},
+		{extra, 0, "VALID"},
+		{some, 0, "VALID"},
+		{all, 2, "no add was acknowledged"},
 	} {
 		runs.Go(func() {
 			t.Run(strconv.Itoa(i), func(t *testing.T) {
 				harness := servetest.Process{Binary: servetest.Program(t, "dongne/full/maelstrom"), Dir: t.TempDir()}
 				args := strings.Fields("test --node-count 2 --rate 50 --time-limit 4 --recovery 1")
-				got := harness.Run(t, append(args, "-w", c.workload, "--bin", c.node)...)
+				got := harness.Run(t, append(args, "-w", "g-counter", "--bin", c.node)...)
 				output := got.Stdout + got.Stderr
 				if got.Code != c.code || !strings.Contains(output, c.text) || strings.Contains(output, "INVALID") {
 					t.Errorf("got %+v, want exit code %d and %q", got, c.code, c.text)

@@ -5,10 +5,13 @@ package small
 import (
 	"encoding/json"
 	"fmt"
+	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,10 +19,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 	"dongne/full/internal/testutil/testcheck"
 )
 
 const (
+	movePage = "../../docs/move-from-small.md"
+
 	movedPassword = " cafe\u0301 ｐａｓｓ password "
 	movedText     = " \"it's\" \\n \\\n\t$HOME `id` %s <b>자전거</b> &amp; }] \\"
 	movedKey      = `k'"\n$x;*`
@@ -48,7 +54,9 @@ func TestMove(t *testing.T) {
 		p.End(t)
 		programs = append(programs, "dongne/full/"+service)
 	}
-	script, startCommand := readMovePage(t, servetest.Programs(t, programs...))
+	blocks := readMoveBlocks(t, servetest.Programs(t, programs...))
+	last := len(blocks) - 1
+	script, startCommand := strings.Join(blocks[:last], ""), strings.TrimSpace(blocks[last])
 
 	newShell := func(name string) *servetest.Process {
 		return &servetest.Process{Binary: name, Dir: dir, Env: []string{servetest.AuthKey}}
@@ -103,34 +111,90 @@ func TestMove(t *testing.T) {
 		}
 	}
 
-	wantFailure := func(reason string) {
-		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "full/data")))
-		got := newShell("bash").Run(t, "-c", script)
-		if got.Code == 0 || !strings.Contains(got.Stderr, reason) {
-			t.Errorf("the script = %+v, want a failure with %q", got, reason)
-		}
-	}
 	journal := filepath.Join(dir, "data/pay/journal")
 	data, err := os.ReadFile(journal)
 	testcheck.NoError(t, err)
 	damaged := strings.ReplaceAll(string(data), `"amount":"2"`, `"amount":"3"`)
 	testcheck.NoError(t, os.WriteFile(journal, []byte(damaged), 0o600))
-	wantFailure("wrong checksum in record 8")
-	running := &servetest.Process{Binary: servetest.SmallProgram(t, "auth"), Dir: dir}
-	running.Start(t)
-	wantFailure("Stop the small auth")
+	runMoveOf(t, dir, "pay", "wrong checksum in record 8")
 }
 
-// readMovePage returns the page's last code block as startCommand, and the others as script.
-func readMovePage(t *testing.T, binDir string) (script, startCommand string) {
-	page, err := os.ReadFile("../../docs/move-from-small.md")
-	testcheck.NoError(t, err)
-	text := strings.ReplaceAll(string(page), "full/dist/bin", binDir)
-	for _, block := range regexp.MustCompile("(?s)```\n(.*?)```\n").FindAllStringSubmatch(text, -1) {
-		script += startCommand
-		startCommand = block[1]
+// runMoveOf runs the script's blocks for one service in each shell, on the data in dir/data. It
+// expects a failure with wantError, or a success if that is empty.
+func runMoveOf(t *testing.T, dir, service, wantError string) {
+	t.Helper()
+	blocks := readMoveBlocks(t, servetest.Programs(t, "dongne/full/"+service))
+	own := slices.IndexFunc(blocks, func(b string) bool { return strings.HasPrefix(b, "start "+service) })
+	testcheck.NoError(t, os.MkdirAll(filepath.Join(dir, "full"), 0o700))
+	for _, name := range []string{"zsh", "bash"} {
+		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "full/data")))
+		shell := servetest.Process{Binary: name, Dir: dir, Env: []string{servetest.AuthKey}}
+		got := shell.Run(t, "-c", blocks[0]+blocks[1]+blocks[own])
+		if (got.Code == 0) != (wantError == "") || !strings.Contains(got.Stderr, wantError) {
+			t.Errorf("%s: the script = %+v, want the error %q", name, got, wantError)
+		}
 	}
-	return script, strings.TrimSpace(startCommand)
+}
+
+func TestMoveRejectsARunningService(t *testing.T) {
+	pay := startSmall(t, "pay", "DATA_DIR=data/pay")
+	runMoveOf(t, pay.Dir, "pay", "Stop the small pay")
+	pay.Kill()
+	runMoveOf(t, pay.Dir, "pay", "")
+}
+
+func TestMoveRejectsARunningGateway(t *testing.T) {
+	gateway := installSmallGateway(t, "DATA_DIR=data")
+	gateway.Start(t)
+	runMoveOf(t, gateway.Dir, "pay", "Stop the small gateway")
+}
+
+// Up to 0.17.0, a service listens on a socket instead of calling flock.
+func TestMoveRejectsARunningOldService(t *testing.T) {
+	pay := startSmall(t, "pay", "DATA_DIR=data/pay")
+	pay.End(t)
+	lock, err := net.ListenUnix("unix", &net.UnixAddr{Name: pay.Dir + "/data/pay/lock"})
+	testcheck.NoError(t, err)
+	lock.SetUnlinkOnClose(false) // as after a kill
+	go http.Serve(lock, http.NotFoundHandler())
+	runMoveOf(t, pay.Dir, "pay", "Stop the small pay")
+	testcheck.NoError(t, lock.Close())
+	runMoveOf(t, pay.Dir, "pay", "")
+}
+
+func TestMoveRejectsInvalidUserIDs(t *testing.T) {
+	longest := strings.Repeat("A", 64)
+	for _, c := range []struct{ service, user, path, body, invalid string }{
+		{"pay", "auth0|64f1c2", "/accounts", `{"id":"savings","currency":"KRW"}`, "auth0|64f1c2"},
+		{"pay", "admin", "/accounts", `{"user":"@anna","currency":"KRW"}`, "@anna"},
+		{"chat", "anna@corp.example", "/rooms", `{"kind":"group"}`, "anna@corp.example"},
+		{"chat", longest, "/rooms", `{"kind":"group","members":["` + longest + `b"]}`, longest + "b"},
+	} {
+		p := startSmall(t, c.service, "DATA_DIR=data/"+c.service)
+		p.Client(t).As(c.user).Post(c.path, c.body, "Idempotency-Key", "1").Want(201)
+		p.End(t)
+		runMoveOf(t, p.Dir, c.service, "rejects these user IDs:\n"+c.invalid+"\n")
+	}
+}
+
+// The journal that "pay init" leaves behind lacks all later transfers.
+func TestMoveRejectsALedgerInEtcd(t *testing.T) {
+	pay := startSmall(t, "pay", "DATA_DIR=data/pay")
+	payKey(pay.Client(t).As("anna"), 1).Post("/accounts", `{"user":"anna","currency":"KRW"}`).Want(201)
+	pay.End(t)
+	pay.Env = append(pay.Env, "ETCD=http://"+etcdtest.Start(t, 1).Endpoints()[0])
+	pay.MustRun(t, "init")
+	runMoveOf(t, pay.Dir, "pay", "the ledger is in etcd")
+}
+
+// readMoveBlocks returns the page's commands: the settings, the functions, a block for each service,
+// and the command that starts the full services.
+func readMoveBlocks(t *testing.T, binDir string) (blocks []string) {
+	text := strings.ReplaceAll(readFile(t, movePage), "full/dist/bin", binDir)
+	for _, block := range regexp.MustCompile("(?s)\n\n```\n(.*?)```\n").FindAllStringSubmatch(text, -1) {
+		blocks = append(blocks, block[1])
+	}
+	return blocks
 }
 
 func movedField(r *servetest.Reply, name string) string {
@@ -285,7 +349,7 @@ func fillGeo(c servetest.Client) func(movedSystem) {
 			"properties":{"a&b":"w","이름":%q,"id":"wrong","name":"wrong"},
 			"geometry":{"type":"Polygon","coordinates":[[[126,37],[126.1,37],[126.1,37.1],[126,37]]]}}]}`, name)
 		query := "id=a%26b&name=" + url.QueryEscape("이름")
-		c.As("admin").Post("/datasets?activate=true&force=true&"+query, file).Want(202)
+		c.As("admin").Post("/datasets?"+query, file).Want(204)
 	}
 	const lookup = "/lookup?lon=126.09&lat=37.01"
 	regions := c.Get(lookup).WantText("West")

@@ -16,40 +16,30 @@ import (
 	"dongne/full/internal/testutil/testwait"
 )
 
-// This file runs nginx and Caddy with the blocks in the small auth's README.
+// This file runs nginx and Caddy with the blocks in the small auth's README, and with the changes
+// that docs/move-from-small.md makes to them.
 
 const (
-	proxyUserHeader = "USER_HEADER=X-Auth-Request-User"
-	proxyAsset      = `{"id":"cash","currency":"KRW","kind":"asset"}` // only the admin may open it
-	proxyWallet     = `{"user":"anna","currency":"KRW"}`
-	proxyLogin      = `{"login":"anna","password":"sunny day in seoul"}`
+	proxyAsset  = `{"id":"cash","currency":"KRW","kind":"asset"}` // only the admin may open it
+	proxyWallet = `{"user":"anna","currency":"KRW"}`
+	proxyLogin  = `{"login":"anna","password":"sunny day in seoul"}`
 )
+
+var proxyHeadings = map[string]string{"nginx": "### nginx\n", "caddy": "### Caddy\n"}
 
 // startProxiedAuth starts the full auth without -demo. SEED makes anna's login her ID.
 func startProxiedAuth(t *testing.T) *servetest.Process {
 	return startFull(t, "auth", "DEMO=false", servetest.AuthKey, "SIGNUP=open", "SEED=["+proxyLogin+"]")
 }
 
-// A small service without USER_HEADER trusts X-User, and so does a full one in open mode.
-func TestProxyRejectsAllAfterAMissedSetting(t *testing.T) {
+// A demo trusts X-User, so the proxy must not let a client use one.
+func TestProxyRejectsAllForADemo(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
-		auths := []*servetest.Process{startSmall(t, "auth"), startProxiedAuth(t)}
-		pays := []struct {
-			*servetest.Process
-			status int
-			code   string
-		}{
-			{startSmall(t, "pay"), 421, "host-not-loopback"},
-			{startFull(t, "pay", proxyUserHeader), 403, "demo-proxied"},
-		}
-		for _, auth := range auths {
-			for _, pay := range pays {
-				c := startProxy(t, proxy, auth, pay.Process, pay.Process)
-				c = c.Bearer(logInAtProxy(c)).As("admin").With("Idempotency-Key", "1")
-				c.Post("/accounts", proxyAsset).WantProblem(pay.status, pay.code)
-				c.Post("/pay/accounts", proxyAsset).WantProblem(pay.status, pay.code)
-			}
-		}
+		pay := startFull(t, "pay")
+		c := startProxy(t, proxy, startProxiedAuth(t), pay, pay)
+		c = c.Bearer(logInAtProxy(c)).As("admin").With("Idempotency-Key", "1")
+		c.Post("/accounts", proxyAsset).WantProblem(403, "demo-proxied")
+		c.Post("/pay/accounts", proxyAsset).WantProblem(403, "demo-proxied")
 	})
 }
 
@@ -89,6 +79,8 @@ func startProxy(t *testing.T, proxy string, auth, first, second *servetest.Proce
 	dir, port := t.TempDir(), reserveProxyPort(t)
 	_, block, _ := strings.Cut(readFile(t, repository+"/auth/README.md"), "```"+proxy+"\n")
 	block, _, _ = strings.Cut(block, "```")
+	_, changes, _ := strings.Cut(readFile(t, movePage), proxyHeadings[proxy])
+	block = applyEdits(t, block, firstDiff(changes))
 	block = strings.NewReplacer(":8080", port, "/var/www", dir, "127.0.0.1:8081", auth.Addr,
 		"127.0.0.1:8082", first.Addr, "127.0.0.1:8085", second.Addr).Replace(block)
 

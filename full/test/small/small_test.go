@@ -30,8 +30,10 @@ func readFile(t *testing.T, name string) string {
 }
 
 // startSmall starts a small service with an empty DATA_DIR and the given NAME=value settings.
+// It trusts X-User as a full demo does, so that one client can call both.
 func startSmall(t *testing.T, service string, env ...string) *servetest.Process {
 	t.Helper()
+	env = append([]string{"USER_HEADER=X-User"}, env...)
 	return startProgram(t, servetest.SmallProgram(t, service), env)
 }
 

@@ -62,6 +62,7 @@ func TestCheckoutMovesIntoThisModule(t *testing.T) {
 	shell.MustRun(t, "-ec", changelogStep(t, "for name in"))
 	shell.Run(t, "-c", changelogStep(t, "mkdir full/data"))
 	chat := &servetest.Process{Binary: servetest.SmallProgram(t, "chat"), Dir: top}
+	chat.Env = []string{"USER_HEADER=X-User"}
 	chat.Start(t)
 	chat.Client(t).As("admin").Get("/rooms").WantText(`"kept"`)
 }
