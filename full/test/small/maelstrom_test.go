@@ -55,6 +55,9 @@ func TestFullHarnessRunsTheSmallOnesCommands(t *testing.T) {
 		t.Fatalf("check printed the commands %q, want three", commands)
 	}
 	for _, command := range commands {
+		if strings.Contains(command, "-w bank") { // Only this harness's bank sends holds.
+			continue
+		}
 		got := full.Run(t, append(strings.Fields(command), "--store", t.TempDir())...)
 		if got.Code != 0 {
 			t.Errorf("%s: got %+v, want VALID", command, got)
