@@ -22,15 +22,21 @@ func listFiles(t *testing.T, dir string) string {
 	return shell.MustRun(t, "-c", `find . -printf '%p %T@\n' -type f -exec cksum {} \;`)
 }
 
-// wantRejection runs a program on another module's data, and expects the advice to run command.
-func wantRejection(t *testing.T, binary, dataDir, command string, args ...string) {
+// smallRejection is in the error of a small program that finds other data.
+const smallRejection = "has another program's file"
+
+// fullRejection returns the part of a full program's error that names the command for small data.
+func fullRejection(dir string) string { return `"go run ` + dir + `"` }
+
+// wantRejection runs a program on another module's data, and expects an error that contains want.
+func wantRejection(t *testing.T, binary, dataDir, want string, args ...string) {
 	t.Helper()
 	before := listFiles(t, dataDir)
 	p := &servetest.Process{Binary: binary, Args: args, Dir: t.TempDir(), Env: []string{"DATA_DIR=" + dataDir}}
 	p.Launch(t)
 	p.AwaitLine(t, `listening|DATA_DIR: `)
-	if !strings.Contains(p.Stderr(), `"`+command+`"`) || p.Wait(t) == 0 {
-		t.Fatalf("%s %q printed %q, want a failure that names %q", binary, args, p.Stderr(), command)
+	if !strings.Contains(p.Stderr(), want) || p.Wait(t) == 0 {
+		t.Fatalf("%s %q printed %q, want a failure that contains %q", binary, args, p.Stderr(), want)
 	}
 	if diff := cmp.Diff(before, listFiles(t, dataDir)); diff != "" {
 		t.Errorf("%s %q changed the data (-before +after):\n%s", binary, args, diff)
@@ -41,13 +47,20 @@ func unpackRelease(t *testing.T, commit string) (dir string) {
 	return servetest.Stored(t, "../system/testdata/"+commit+"/services.tar.gz")
 }
 
-func TestSmallProgramsRejectStoredFullData(t *testing.T) {
+func TestSmallServicesRejectStoredFullData(t *testing.T) {
 	for _, release := range testrelease.All(t, "../..") {
 		dir := unpackRelease(t, release.Commit)
-		wantRejection(t, servetest.SmallProgram(t, "."), dir, "go run .", "-demo")
 		for _, service := range gatewayServices {
-			wantRejection(t, servetest.SmallProgram(t, service), filepath.Join(dir, service), "go run ./"+service)
+			wantRejection(t, servetest.SmallProgram(t, service), filepath.Join(dir, service), smallRejection)
 		}
+	}
+}
+
+// The full logs has a directory logs/journal, which the small gateway must not take for its own data.
+func TestSmallGatewayRejectsStoredFullData(t *testing.T) {
+	gateway := installSmallGateway(t).Binary
+	for _, release := range testrelease.All(t, "../..") {
+		wantRejection(t, gateway, unpackRelease(t, release.Commit), smallRejection, "-demo")
 	}
 }
 
@@ -58,7 +71,7 @@ func TestSmallProgramsRejectNewFullData(t *testing.T) {
 		for _, store := range []string{"STORE=file", etcd} {
 			p := startFull(t, service, store)
 			p.End(t)
-			wantRejection(t, servetest.SmallProgram(t, service), p.Dir+"/data", "go run ./"+service)
+			wantRejection(t, servetest.SmallProgram(t, service), p.Dir+"/data", smallRejection)
 		}
 	}
 }
@@ -73,8 +86,8 @@ func TestServicesRejectTheOtherGatewaysData(t *testing.T) {
 	full.AwaitLine(t, "^dongne is up")
 	full.End(t)
 	for _, service := range gatewayServices {
-		wantRejection(t, servetest.SmallProgram(t, service), full.Dir+"/data", "go run .")
-		wantRejection(t, servetest.Program(t, "dongne/full/"+service), small.Dir+"/data", "go run .")
+		wantRejection(t, servetest.SmallProgram(t, service), full.Dir+"/data", smallRejection)
+		wantRejection(t, servetest.Program(t, "dongne/full/"+service), small.Dir+"/data", fullRejection("."))
 	}
 }
 
@@ -83,14 +96,14 @@ func TestFullProgramsRejectStoredSmallData(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	gateway := installFullGateway(t).Binary
 	for _, args := range [][]string{nil, {"backup", file}, {"restore", file}} {
-		wantRejection(t, gateway, dir, "go run .", args...)
+		wantRejection(t, gateway, dir, fullRejection("."), args...)
 		for _, service := range gatewayServices {
 			binary := servetest.Program(t, "dongne/full/"+service)
-			wantRejection(t, binary, filepath.Join(dir, service), "go run ./"+service, args...)
+			wantRejection(t, binary, filepath.Join(dir, service), fullRejection("./"+service), args...)
 		}
 	}
-	wantRejection(t, servetest.Program(t, "dongne/full/chat"), dir+"/chat", "go run ./chat", "erase")
-	wantRejection(t, servetest.Program(t, "dongne/full/pay"), dir+"/pay", "go run ./pay", "verify")
+	wantRejection(t, servetest.Program(t, "dongne/full/chat"), dir+"/chat", fullRejection("./chat"), "erase")
+	wantRejection(t, servetest.Program(t, "dongne/full/pay"), dir+"/pay", fullRejection("./pay"), "verify")
 }
 
 // This happens if both modules are installed into one directory. Each gateway then runs in the other
