@@ -3,6 +3,9 @@ package browser
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"net/url"
 	"strings"
 	"testing"
@@ -20,6 +23,9 @@ func newChatTab(t *testing.T, name, address string) chatTab {
 	return chatTab{newTab(t, newBrowser(t), name, address)}
 }
 
+// keyFragment returns the end of the link that chat prints.
+func keyFragment(t *testing.T, chat *product.Server) string { return "/#key=" + chat.AccessKey(t) }
+
 // openChat opens the page, enters the two names, and waits for their room.
 func openChat(t *testing.T, address, you, other string) chatTab {
 	t.Helper()
@@ -33,7 +39,10 @@ func openChat(t *testing.T, address, you, other string) chatTab {
 // same window, and the hidden first tab would close its stream.
 func (p chatTab) openSecondWindow() chatTab {
 	p.t.Helper()
-	second := newChatTab(p.t, "second", eval[string](p.tab, `second.href`))
+	link := eval[string](p.tab, `location.origin + '/#key=' + localStorage.getItem('access-key')`)
+	second := newChatTab(p.t, "second", link) // It has its own storage, unlike a real window.
+	second.waitFor("the stored key", `location.hash === ''`)
+	second.runJS(`location.href = ` + quoted(eval[string](p.tab, `second.href`)))
 	second.waitFor("the room", `chat.checkVisibility()`)
 	return second
 }
@@ -63,7 +72,7 @@ func (p chatTab) messagesPath() string {
 func TestChatPage(t *testing.T) {
 	t.Parallel()
 	chat := product.StartService(t, "chat")
-	minji := newChatTab(t, "first", chat.URL())
+	minji := newChatTab(t, "first", chat.URL()+keyFragment(t, chat))
 	for _, names := range [][2]string{{"민지", "junho"}, {"minji", "jun ho"}} {
 		minji.submit("#names", "you", names[0], "other", names[1])
 		minji.shows("#status", "Use only a-z")
@@ -88,10 +97,52 @@ func TestChatPage(t *testing.T) {
 	minji.checkAccessibility("room")
 }
 
+func TestChatPageKeepsTheKeyOfItsLink(t *testing.T) {
+	t.Parallel()
+	chat := product.StartService(t, "chat")
+	p := newChatTab(t, "first", chat.URL())
+	p.shows("#status", "Open the link that chat printed")
+	p.screenshot("no-key")
+	p.runJS(`location.hash = 'key=wrong'`)
+	p.waitFor("the stored key", `location.hash === ''`)
+	p.shows("#status", "Open the link that chat printed")
+
+	p.runJS(`location.href = ` + quoted(keyFragment(t, chat)))
+	p.waitFor("a URL without the key", `location.hash === ''`)
+	other := chatTab{p.openSiblingTab("other", chat.URL())}
+	other.submit("#names", "you", "minji", "other", "junho")
+	other.shows("#second", "Open a second window as junho")
+	other.runJS(`delete Crypto.prototype.randomUUID`) // as on another machine, without HTTPS
+	other.say("hi")
+	other.showsOnly("minji: hi")
+	other.waitFor("no error", `!document.querySelector('#status').checkVisibility()`)
+}
+
+// The proxy stands for one that has logged anna in with a cookie or a remembered password.
+func TestAnotherSitesFormStoresNothing(t *testing.T) {
+	t.Parallel()
+	logs := product.StartService(t, "logs", "USER_HEADER=X-Login", "ADMIN=anna")
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.SetURL(&url.URL{Scheme: "http", Host: logs.Addr})
+		r.Out.Header.Set("X-Login", "anna")
+	}})
+	t.Cleanup(proxy.Close)
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `<!doctype html><form method=post enctype=text/plain action="%s/ingest">
+			<input name='{"msg":"forged' value='"}'><button>Send</button></form>`, proxy.URL)
+	}))
+	t.Cleanup(site.Close)
+
+	p := newTab(t, newBrowser(t), "anna", site.URL)
+	p.do(chromedp.Click(chromedp.CSS("button")))
+	logs.AwaitLine(t, `"path":"/ingest","status":403`)
+	product.NewClient(t, proxy.URL).Get("/search").WantText(`"items":[]`)
+}
+
 func TestChatPageEarlierMessages(t *testing.T) {
 	t.Parallel()
 	chat := product.StartService(t, "chat")
-	minji := openChat(t, chat.URL(), "minji", "junho")
+	minji := openChat(t, chat.URL()+keyFragment(t, chat), "minji", "junho")
 	api, path := chat.ClientAs(t, "junho"), minji.messagesPath()
 	var all []string
 	for i := range 105 {
@@ -115,7 +166,7 @@ func TestChatPageSurvivesRestart(t *testing.T) {
 	t.Parallel()
 	chat := product.StartService(t, "chat")
 	front := product.NewRelay(t, chat.Addr)
-	minji := openChat(t, front.URL(), "minji", "junho")
+	minji := openChat(t, front.URL()+keyFragment(t, chat), "minji", "junho")
 	junho := minji.openSecondWindow()
 	minji.say("one")
 	junho.showsOnly("minji: one")
@@ -155,7 +206,8 @@ func TestChatPageSurvivesRestart(t *testing.T) {
 func TestChatPageOnAPhone(t *testing.T) {
 	t.Parallel()
 	you, other, word := strings.Repeat("w", 64), strings.Repeat("m", 64), strings.Repeat("W", 200)
-	p := openChat(t, product.StartService(t, "chat").URL(), you, other)
+	chat := product.StartService(t, "chat")
+	p := openChat(t, chat.URL()+keyFragment(t, chat), you, other)
 	p.do(chromedp.EmulateViewport(390, 844))
 	p.say(word)
 	p.showsOnly(you + ": " + word)

@@ -119,7 +119,7 @@ func (c Client) LogIn(login string) Tokens {
 func (c Client) UploadBorders(features ...string) {
 	c.t.Helper()
 	collection := `{"type":"FeatureCollection","features":[` + strings.Join(features, ",") + `]}`
-	c.Post("/geo/datasets?id=id&name=name&activate=true&force=true&keep=none", collection).Want(202)
+	c.Post("/geo/datasets?id=id&name=name&keep=none", collection).Want(204)
 }
 
 // A Reply is a complete response.

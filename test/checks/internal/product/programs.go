@@ -6,6 +6,7 @@
 package product
 
 import (
+	"encoding/base64"
 	"fmt"
 	"log"
 	"os"
@@ -129,7 +130,13 @@ func (s *Server) Client(t testing.TB) Client { return NewClient(t, s.URL()) }
 
 // ClientAs returns a user's client for a service that runs alone.
 func (s *Server) ClientAs(t testing.TB, user string) Client {
-	return s.Client(t).With("X-User", user)
+	credentials := base64.StdEncoding.EncodeToString([]byte(user + ":" + s.AccessKey(t)))
+	return s.Client(t).With("Authorization", "Basic "+credentials)
+}
+
+// AccessKey returns the key that the server has created.
+func (s *Server) AccessKey(t testing.TB) string {
+	return strings.TrimSpace(ReadFile(t, s.DataDir, "access-key"))
 }
 
 // Must stops the test if err is not nil.
