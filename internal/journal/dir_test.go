@@ -55,6 +55,7 @@ func TestOtherProgramsDataIsRejected(t *testing.T) {
 		{"journal", "store.json", "store.json"},
 		{"journal", "timeline.json", "timeline.json"},
 		{"journal", log, log},
+		{"*/*journal", "logs/journal/1 auth/store.json", "auth/store.json"},
 		{"*/*journal", "chat/" + log, "chat/" + log},
 
 		{"journal", "journal old/journal", ""},

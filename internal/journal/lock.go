@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -58,19 +59,26 @@ var dataFile = regexp.MustCompile(`^((.*\.)?journal|\d{20}\.log|(store|timeline)
 // findOtherData returns a journal or store in dir or in two levels of its subdirectories, but only
 // if dir lacks this program's journals. The program would start empty, and look like it had lost them.
 func findOtherData(dir, ownJournals string) string {
-	files := os.DirFS(dir)
-	if own, _ := fs.Glob(files, ownJournals); len(own) > 0 {
+	if len(findFiles(dir, ownJournals)) > 0 {
 		return ""
 	}
-	for _, pattern := range []string{"*", "*/*", "*/*/*"} {
-		names, _ := fs.Glob(files, pattern) // It skips a directory that it cannot read.
-		for _, name := range names {
-			info, err := fs.Stat(files, name)
-			hasData := err == nil && info.Mode().IsRegular() && info.Size() > 0
-			if hasData && dataFile.MatchString(filepath.Base(name)) {
-				return name
-			}
+	for _, name := range findFiles(dir, "*", "*/*", "*/*/*") {
+		if dataFile.MatchString(filepath.Base(name)) && FileSize(filepath.Join(dir, name)) > 0 {
+			return name
 		}
 	}
 	return ""
+}
+
+// findFiles returns the names in dir that match a pattern, except for directories.
+func findFiles(dir string, patterns ...string) (names []string) {
+	files := os.DirFS(dir)
+	for _, pattern := range patterns {
+		matches, _ := fs.Glob(files, pattern) // It skips a directory that it cannot read.
+		names = append(names, matches...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		info, err := fs.Stat(files, name)
+		return err == nil && info.IsDir()
+	})
 }
