@@ -75,7 +75,7 @@ func run(args []string, out io.Writer) int {
 	if !ok {
 		return exitFailed
 	}
-	if f.isUnsupported {
+	if f.isUnsupported && !slices.Contains(args, "bank") { // The other bank also needs holds.
 		fmt.Fprintf(out, fullHarnessHint, shellQuote(args))
 	}
 	return f.exitCode
