@@ -80,7 +80,7 @@ func TestOwnShopGetsLaterFixes(t *testing.T) {
 		t.Errorf("shop.go has %d of the two fixes", got)
 	}
 
-	own.do("go test ./...; go build -o bin/app/ ./...")
+	own.do("go -C test/checks vet ./tidy; go test ./...; go build -o bin/app/ ./...")
 	shop := &Process{Binary: own.dir + "/bin/app/bazaar", Args: []string{"-shop"}, Dir: own.dir}
 	shop.Env = []string{"PATH=", "ADMIN_PASSWORD=" + authPassword}
 	shop.Start(t)

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // BenchmarkShopBackup times a start that writes the backup, one that checks it, and a restore.

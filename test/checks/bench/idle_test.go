@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // BenchmarkIdlePages measures the cores that 500 visible pages of the shop use. Their users have ten

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"testing"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 func TestMain(m *testing.M) { product.Main(m) }

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // This is the program in PocketBase's releases. It is not in go.mod, so only this benchmark has to

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // ticksPerSecond is the unit of the CPU times in /proc.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // startGateway starts the gateway. Each option is a flag, or a setting as NAME=value.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // A year has 3,000 users, of whom 1,000 visit each day and refresh their tokens six times.

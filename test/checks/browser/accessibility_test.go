@@ -6,7 +6,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // listViolations is a script that runs axe and describes each violation that is not minor.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // A chatTab shows chat's page.

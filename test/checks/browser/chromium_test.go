@@ -14,7 +14,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // shared is the Chromium that most tests use.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // appPage is a small app. Its placeholder is for the lines in auth's README that open a stream.

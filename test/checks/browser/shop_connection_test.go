@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // The proxy closes the browser's connection after the shop has stored a listing. Chromium then sends

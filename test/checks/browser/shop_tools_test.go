@@ -9,7 +9,7 @@ import (
 
 	"github.com/chromedp/cdproto/browser"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // startDevServer runs a script in a copy of the directory node, and returns its server's URL.

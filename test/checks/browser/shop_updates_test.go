@@ -12,7 +12,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 func TestShopOpenPageFollowsListings(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/chromedp/cdproto/browser"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // walletRequestsJS counts the requests to open the wallet since the page was loaded.

@@ -18,7 +18,7 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // A tab is one page in its own browser context. It shares no cookies or storage with other tabs.

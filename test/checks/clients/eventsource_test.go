@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // TestNodeEventSource disconnects three versions of npm's eventsource before chat's stream has

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	_ "github.com/oapi-codegen/runtime" // The generated client imports this package.
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 func TestMain(m *testing.M) { product.Main(m) }

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/oauth2"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 func TestAuthWithGoOAuth2(t *testing.T) {

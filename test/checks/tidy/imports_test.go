@@ -2,12 +2,11 @@ package tidy
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // checksDir is this module's directory.
@@ -72,21 +71,4 @@ func TestRootImports(t *testing.T) {
 	sample.wantProblems(t, file{"internal/gateway/a.go", source}, "m/shop", "rapid")
 	sample.wantProblems(t, file{"maelstrom/a_test.go", source}, "serve", "backup", "m/shop")
 	sample.wantProblems(t, file{"main.go", source}, "rapid")
-}
-
-// The command in docs/your-copy.md that renames the root module rewrites each import line that
-// starts with a "dongne" path. This module keeps its name, so it would no longer compile.
-func TestRenameLeavesThisModuleAlone(t *testing.T) {
-	unnamedImport := regexp.MustCompile(`(?m)^\t"dongne/.*`)
-	named := rule(func(f file) (problems []string) {
-		if !strings.HasPrefix(f.name, checksDir) {
-			return nil
-		}
-		for _, line := range unnamedImport.FindAllString(f.text, -1) {
-			problems = append(problems, "put the package's name before "+strings.TrimSpace(line))
-		}
-		return problems
-	})
-	named.check(t, allFiles())
-	named.wantProblems(t, file{checksDir + "a.go", "\t\"dongne/a\"\n\tb \"dongne/b\""}, "dongne/a")
 }

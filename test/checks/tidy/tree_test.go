@@ -15,7 +15,7 @@ import (
 	"sync"
 	"testing"
 
-	product "dongne/test/checks/internal/product"
+	"dongne/test/checks/internal/product"
 )
 
 // A file is a file in the repository, with a name that is relative to the root.

@@ -1,8 +1,5 @@
 // Package product builds and starts the root module's programs for the tests of this module, and
 // has the few tools that those tests share. A test package calls [Main] from its TestMain.
-//
-// Import this package with an explicit name. The command in docs/your-copy.md that renames the root
-// module rewrites every other import of a "dongne" path, and this module keeps its own name.
 package product
 
 import (
