@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"dongne/internal/gateway"
+	"dongne/internal/journal"
 )
 
 // This file runs the shop with the real services, and sends requests to it.
@@ -57,6 +58,8 @@ func buildServices(t *testing.T) (binDir string) {
 
 // newGateway returns a gateway that has not started, and waits long enough for a busy machine.
 func newGateway(t *testing.T, dataDir string) *gateway.Gateway {
+	// Without this file, the gateway would reject the journals that a test has prepared.
+	must(t, journal.CreateFile(filepath.Join(dataDir, "auth", "journal"), nil))
 	config := gateway.Config{Services: services(), Out: t.Output(), DataDir: dataDir, Admin: "admin"}
 	g, err := gateway.New(config)
 	must(t, err)

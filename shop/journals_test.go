@@ -14,13 +14,14 @@ func TestFeatureJournalRejectsNames(t *testing.T) {
 	g := openShop(t, t.TempDir(), nil).gateway
 	for name, want := range map[string]string{
 		"pay": "in use", "shop": "in use", "backup-id": "in use", "restoring": "in use",
-		"Pay": "must match", "": "must match", "..": "must match", "a/b": "must match",
+		"access-key": "in use",
+		"Pay":        "must match", "": "must match", "..": "must match", "a/b": "must match",
 	} {
 		_, err := openFeatureJournal(g, name, func(int) {})
 		wantError(t, err, want)
 	}
-	if entries, _ := os.ReadDir(g.DataDir); len(entries) != 1 {
-		t.Errorf("DATA_DIR has %v, want only the sales", entries)
+	if entries, _ := os.ReadDir(g.DataDir); len(entries) != 2 {
+		t.Errorf("DATA_DIR has %v, want only auth and the sales", entries)
 	}
 }
 

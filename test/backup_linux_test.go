@@ -203,6 +203,7 @@ func TestShopBackupSyncsInOrder(t *testing.T) {
 		got = append(got, match[1]+" "+match[2])
 	}
 	const want = "write disk/shop, fsync disk/shop, " + // the first line
+		"fsync disk/shop, " + // its end, written again
 		"fsync auth/journal, write disk/shop, fsync disk/shop, " + // the records
 		"write disk/shop, fsync disk/shop" // the moment
 	if strings.Join(got, ", ") != want {

@@ -383,6 +383,7 @@ func TestEtcdInManual(t *testing.T) {
 		curl -s localhost:2379/health
 		go build -o ../bin/pay .
 		../bin/pay &
+		curl -s localhost:8085/health
 		`+deposit+`
 		kill $!; wait $!
 		`+find("```sh\n(go build.*?)```")+balance+` >../on-etcd

@@ -14,6 +14,7 @@ func TestAnotherProgramsDataIsRejected(t *testing.T) {
 	shop.End(t)
 	m := ownedModule{t, shop.Dir}
 	m.write("other/log/00000000000000000001.log", "a record")
+	m.write("alone/pay/journal", m.read("data/pay/journal"))
 	shell := Process{Binary: "sh", Dir: m.dir}
 	before := shell.MustRun(t, "-c", list)
 
@@ -28,6 +29,10 @@ func TestAnotherProgramsDataIsRejected(t *testing.T) {
 	wantRejection("logs", "data/pay")
 	wantRejection("dongne", "data/pay", "-shop")
 	wantRejection("dongne", "other", "-demo")
+	wantRejection("dongne", "alone", "-demo") // It would add play money to that ledger.
+	chat := Process{Binary: program(t, "chat"), Dir: m.dir, Env: []string{"DATA_DIR=" + t.TempDir()}}
+	ownedModule{t, chat.DataDir()}.write("journal", m.read("data/pay/journal"))
+	wantExit(t, chat.Run(t), "another program's directory")
 
 	if after := shell.MustRun(t, "-c", list); after != before {
 		t.Errorf("the directory has changed from\n%s\nto\n%s", before, after)

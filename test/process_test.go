@@ -61,6 +61,7 @@ type Process struct {
 	Env    []string // added to the test's environment and PORT=0; the last value of a name wins
 	Dir    string
 
+	key  string       // of the latest Start
 	addr atomic.Value // a string, which a test's proxy may read during a restart
 	run  *execution   // the latest one
 }
@@ -143,6 +144,8 @@ func (p *Process) Start(t testing.TB) {
 	t.Helper()
 	p.Launch(t)
 	p.addr.Store(p.AwaitLine(t, `"msg":"listening","addr":"(.*?)"`)[1])
+	key, _ := os.ReadFile(filepath.Join(p.DataDir(), "access-key")) // Not every program has one.
+	p.key = strings.TrimSpace(string(key))
 }
 
 // Addr returns the host and the port, which change with each Start.
@@ -168,13 +171,8 @@ func (p *Process) DataDir() string {
 	return filepath.Join(p.Dir, dir)
 }
 
-// Client returns a client that knows the program's access key, if it has one.
-func (p *Process) Client(t testing.TB) Client {
-	c := newClient(t, p.URL())
-	key, _ := os.ReadFile(filepath.Join(p.DataDir(), "access-key"))
-	c.Key = strings.TrimSpace(string(key))
-	return c
-}
+// Client returns a client that knows the program's access key.
+func (p *Process) Client(t testing.TB) Client { return Client{URL: p.URL(), Key: p.key, t: t} }
 
 // AwaitLine waits until the output matches a pattern, and returns the match and its groups. Another
 // call with the same pattern waits for the next match. It stops the test if the process exits first.

@@ -109,7 +109,8 @@ func New(config Config) (*Gateway, error) {
 			return nil, fmt.Errorf("BACKUP=%s: %w", config.Backup, err)
 		}
 	}
-	g.Journals, err = journal.LockDir(config.DataDir, "*/*journal", log)
+	// Auth always has records. Without them, the other journals are from services that ran alone.
+	g.Journals, err = journal.LockDir(config.DataDir, "auth/journal", log)
 	if err != nil {
 		return nil, err
 	}

@@ -53,6 +53,9 @@ func OpenSkipping[T any](
 		return nil, err
 	}
 	size, err := read(path, math.MaxInt64, apply, skip)
+	if err != nil && size == 0 && !errors.Is(err, errChecksum) { // Most journals have the same name.
+		err = fmt.Errorf("%w; check that DATA_DIR is not another program's directory", err)
+	}
 	if err != nil {
 		return nil, dir.fail(err) // The state lacks some records, so nothing may build on it.
 	}

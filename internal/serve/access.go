@@ -32,28 +32,39 @@ type Key struct{ Secret, Path string }
 // OpenKey reads the key in dir. At the first startup, it creates one.
 func OpenKey(dir *journal.Dir) (Key, error) {
 	path := filepath.Join(dir.Path, KeyFile)
+	data, err := os.ReadFile(path)
+	if len(data) == 0 { // A kill can leave the new file empty.
+		data, err = createKey(path)
+	}
+	if err != nil {
+		return Key{}, fmt.Errorf("cannot read or create the access key in DATA_DIR: %w", err)
+	}
+	secret := strings.TrimSpace(string(data))
+	if !keyPattern.MatchString(secret) {
+		return Key{}, fmt.Errorf("%s must match %s; delete it to get a new key", path, keyPattern)
+	}
+	return Key{secret, path}, nil
+}
+
+// createKey returns a new key, or the one that another process has just created. Processes without
+// journals can share a directory.
+func createKey(path string) ([]byte, error) {
 	if err := journal.CreateFile(path, nil); err != nil {
-		return Key{}, err
+		return nil, err
 	}
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
-		return Key{}, err
+		return nil, err
 	}
 	defer file.Close()
-	// Processes without journals can share a directory, and must not create two keys.
 	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX); err != nil {
-		return Key{}, fmt.Errorf("cannot lock %s: %w", path, err)
+		return nil, err
 	}
-	data, err := io.ReadAll(file)
-	if err == nil && len(data) == 0 {
-		data = []byte(rand.Text() + "\n")
-		err = journal.AppendFile(path, data)
+	if data, err := io.ReadAll(file); err != nil || len(data) > 0 {
+		return data, err
 	}
-	key := Key{strings.TrimSpace(string(data)), path}
-	if err == nil && !keyPattern.MatchString(key.Secret) {
-		err = fmt.Errorf("the key in %s must match %s; delete it to get a new one", path, keyPattern)
-	}
-	return key, err
+	data := []byte(rand.Text() + "\n")
+	return data, journal.AppendFile(path, data)
 }
 
 // Check returns a 401 unless the key is the request's password in HTTP Basic authentication. Do not
@@ -62,8 +73,9 @@ func OpenKey(dir *journal.Dir) (Key, error) {
 func (k Key) Check(r *http.Request) error {
 	_, password, _ := r.BasicAuth()
 	if password == "" || subtle.ConstantTimeCompare([]byte(password), []byte(k.Secret)) != 1 {
-		return Errorf(401, "unauthenticated", "send the access key as the password of HTTP Basic "+
-			"authentication, with any user's name, as in: curl -u anna:$(cat %s)", k.Path)
+		return Errorf(401, "unauthenticated", "the access key is missing or wrong; send it as the "+
+			"password of HTTP Basic authentication, with any user's name; in the directory where "+
+			"this program was started, use curl -u anna:$(cat %s); see docs/access.md", k.Path)
 	}
 	return nil
 }
@@ -111,7 +123,7 @@ func (a Access) WithUser(handle UserHandler) HandlerFunc {
 			return err
 		}
 		if !UserPattern.MatchString(user) {
-			return Errorf(400, "user-invalid", "send one user's name that matches %s", UserPattern)
+			return Errorf(400, "user-invalid", "the user %.50q must match %s", user, UserPattern)
 		}
 		return handle(w, r, user)
 	}
@@ -145,7 +157,7 @@ func userIn(r *http.Request, header string) (string, error) {
 // checkOrigin fails for a write that another site's page has sent.
 func checkOrigin(r *http.Request) error {
 	if err := new(http.CrossOriginProtection).Check(r); err != nil {
-		return Errorf(403, "cross-origin", "%v", err)
+		return Errorf(403, "cross-origin", "%v; see docs/access.md", err)
 	}
 	return nil
 }

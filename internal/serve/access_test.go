@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"dongne/internal/journal"
@@ -119,6 +120,21 @@ func TestRejectionNamesTheFileButNotTheKey(t *testing.T) {
 	}
 	if got := w.Header().Get("WWW-Authenticate"); got != "" {
 		t.Errorf("WWW-Authenticate is %s, so a browser would remember the key", got)
+	}
+}
+
+// Root can write a read-only file, but waits for its lock like anyone else.
+func TestExistingKeyIsOnlyRead(t *testing.T) {
+	const secret = "0123456789abcdef"
+	dir := journal.NewDir(t.TempDir(), discard)
+	path := filepath.Join(dir.Path, KeyFile)
+	must(t, os.WriteFile(path, []byte(secret), 0o400))
+	file, err := os.Open(path)
+	must(t, err)
+	defer file.Close()
+	must(t, syscall.Flock(int(file.Fd()), syscall.LOCK_EX))
+	if key, err := OpenKey(dir); err != nil || key.Secret != secret {
+		t.Errorf("OpenKey() = %v, %v, want the key in the file", key, err)
 	}
 }
 

@@ -67,7 +67,7 @@ func (route Route) call(w http.ResponseWriter, r *http.Request) error {
 	}
 	for name, values := range query {
 		if len(values) > 1 || !slices.Contains(strings.Fields(route.Query), name) {
-			return Errorf(400, "query-invalid", "%q is repeated or is not supported", name)
+			return Errorf(400, "query-invalid", "%q is repeated or is not supported; remove it", name)
 		}
 	}
 	return route.Handle(w, r)
