@@ -393,6 +393,8 @@ func TestEtcdInManual(t *testing.T) {
 		test -z "$ETCD"
 		cp "$DATA_DIR/journal" ../returned
 		PORT=9085 ../bin/pay &
+		curl -s localhost:9085/health
+		key=$(cat "$DATA_DIR/access-key")
 		`+balance+` >../on-file`)
 	m.do("unshare --net bash -e script")
 	for _, name := range []string{"on-etcd", "on-file"} {
