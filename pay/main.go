@@ -532,9 +532,6 @@ func (s api) getEntries(w http.ResponseWriter, r *http.Request, user string) err
 
 // run loads the data, and serves requests until ctx is canceled or a write fails.
 func run(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
-	if getenv("ETCD") != "" {
-		return runOnEtcd(ctx, getenv, log)
-	}
 	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), "journal", log)
 	if err != nil {
 		return err
@@ -543,6 +540,10 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	access, err := serve.OpenAccess(getenv, dir)
 	if err != nil {
 		return err
+	}
+	if getenv("ETCD") != "" {
+		dir.Close() // Only the access key needed the lock, so processes can share the directory.
+		return runOnEtcd(ctx, getenv, log, access)
 	}
 
 	slots, err := openFileLog(dir)
@@ -565,18 +566,16 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 
 // The rest of this file is only for the setting ETCD.
 
-// runOnEtcd is like run, but stops if etcd loses data. It has no journal, so it needs no lock.
-func runOnEtcd(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
+// runOnEtcd is like run, but stops if etcd loses data.
+func runOnEtcd(
+	ctx context.Context, getenv func(string) string, log *slog.Logger, access serve.Access,
+) error {
 	etcd, err := newEtcdClient(getenv)
 	if err != nil {
 		return err
 	}
 	dir := journal.NewDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
 	if err := checkMoved(dir.Path); err != nil {
-		return err
-	}
-	access, err := serve.OpenAccess(getenv, dir)
-	if err != nil {
 		return err
 	}
 	marks, err := etcd.count(ledgerMark.Key, slotKey(0))

@@ -9,14 +9,12 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 
 	"dongne/internal/journal"
 )
@@ -29,12 +27,14 @@ var keyPattern = regexp.MustCompile(`^[\w-]{16,}$`)
 // A Key is a program's access key. It proves that a client can read the program's data directory.
 type Key struct{ Secret, Path string }
 
-// OpenKey reads the key in dir. At the first startup, it creates one.
+// OpenKey reads the key in a locked directory. At the first startup, it creates one.
 func OpenKey(dir *journal.Dir) (Key, error) {
 	path := filepath.Join(dir.Path, KeyFile)
 	data, err := os.ReadFile(path)
-	if len(data) == 0 { // A kill can leave the new file empty.
-		data, err = createKey(path)
+	isEmpty := err == nil && len(data) == 0 // A kill can leave a new file like that.
+	if isEmpty || errors.Is(err, os.ErrNotExist) {
+		data = []byte(rand.Text() + "\n")
+		err = journal.CreateFile(path, data)
 	}
 	if err != nil {
 		return Key{}, fmt.Errorf("cannot read or create the access key in DATA_DIR: %w", err)
@@ -44,27 +44,6 @@ func OpenKey(dir *journal.Dir) (Key, error) {
 		return Key{}, fmt.Errorf("%s must match %s; delete it to get a new key", path, keyPattern)
 	}
 	return Key{secret, path}, nil
-}
-
-// createKey returns a new key, or the one that another process has just created. Processes without
-// journals can share a directory.
-func createKey(path string) ([]byte, error) {
-	if err := journal.CreateFile(path, nil); err != nil {
-		return nil, err
-	}
-	file, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX); err != nil {
-		return nil, err
-	}
-	if data, err := io.ReadAll(file); err != nil || len(data) > 0 {
-		return data, err
-	}
-	data := []byte(rand.Text() + "\n")
-	return data, journal.AppendFile(path, data)
 }
 
 // Check returns a 401 unless the key is the request's password in HTTP Basic authentication. Do not
