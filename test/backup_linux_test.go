@@ -215,6 +215,7 @@ func TestFirstShopBackupNeedsLittleMemory(t *testing.T) {
 	t.Parallel()
 	const journalKB = 96 << 10
 	p := newGateway(t, "DATA_DIR=data", "BACKUP=backup")
+	runIn(t, p, "mkdir -p data/auth && touch data/auth/journal") // It marks the gateway's directory.
 	record := `"` + strings.Repeat("a", 1012) + `"`
 	line := fmt.Sprintf("%08x %s\n", crc32.ChecksumIEEE([]byte(record)), record)
 	dir := filepath.Join(p.Dir, "data", "large")
