@@ -501,7 +501,7 @@ func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) err
 		if !serve.UserPattern.MatchString(member) {
 			return serve.Errorf(400, "request-invalid", "each member must match %s", serve.UserPattern)
 		}
-		// The gateway's users come from auth, so this member would never see the room.
+		// The gateway's users come from auth, so a member who is no login would never see the room.
 		if serve.IsFromGateway(r) && member != user && !loginPattern.MatchString(member) {
 			return serve.Errorf(400, "request-invalid", "%q is not a login in lowercase", member)
 		}
@@ -745,16 +745,16 @@ func (a api) pullFrom(address string) pullFunc {
 
 // printWelcome shows how to use the access key. It prints the key itself only to a terminal, because
 // other people may read a log.
-func printWelcome(url string, key serve.Key) {
+func printWelcome(base string, key serve.Key) {
 	path, _ := filepath.Abs(key.Path)
 	readKey := "$(cat '" + strings.ReplaceAll(path, "'", `'\''`) + "')"
 	output, err := os.Stderr.Stat()
 	if err == nil && output.Mode()&os.ModeCharDevice != 0 {
-		fmt.Fprintf(os.Stderr, "Open %s/#key=%s\n", url, key.Secret)
+		fmt.Fprintf(os.Stderr, "Open %s/#key=%s\n", base, key.Secret)
 	} else {
-		fmt.Fprintf(os.Stderr, "Open the link that this prints: echo \"%s/#key=%s\"\n", url, readKey)
+		fmt.Fprintf(os.Stderr, "Open the link that this prints: echo \"%s/#key=%s\"\n", base, readKey)
 	}
-	fmt.Fprintf(os.Stderr, "Or call the API: curl -u \"anna:%s\" '%s/rooms'\n", readKey, url)
+	fmt.Fprintf(os.Stderr, "Or call the API: curl -u \"anna:%s\" '%s/rooms'\n", readKey, base)
 }
 
 var nodePattern = regexp.MustCompile(`^[\w.-]{1,64}$`)

@@ -746,7 +746,8 @@ func TestHealthAndLogShowAnOutage(t *testing.T) {
 				return nil, fmt.Errorf("dial %s: %w", r.URL.Host, errors.New("refused"))
 			}
 			response := httptest.NewRecorder()
-			serve.Wrap(log, journal.NewDir("", log), serve.Handler(nil, maxBodyBytes, remote.routes())).ServeHTTP(response, r)
+			handler := serve.Handler(nil, maxBodyBytes, remote.routes())
+			serve.Wrap(log, journal.NewDir("", log), handler).ServeHTTP(response, r)
 			return response.Result(), nil
 		})
 		local.peers = []*peer{{Name: "n2", pull: local.pullFrom("http://private/gossip")}, {Name: "n3"}}

@@ -53,7 +53,8 @@ func OpenSkipping[T any](
 		return nil, err
 	}
 	size, err := read(path, math.MaxInt64, apply, skip)
-	if err != nil && size == 0 && !errors.Is(err, errChecksum) { // Most journals have the same name.
+	// LockDir cannot tell two services apart, because both name their file "journal".
+	if err != nil && size == 0 && !errors.Is(err, errChecksum) {
 		err = fmt.Errorf("%w; check that DATA_DIR is not another program's directory", err)
 	}
 	if err != nil {

@@ -32,14 +32,15 @@ func TestGateHidesTheStateAfterAFailure(t *testing.T) {
 	} {
 		var log strings.Builder
 		dir, w := journal.NewDir(t.TempDir(), discard), httptest.NewRecorder()
-		handler := Wrap(slog.New(slog.NewJSONHandler(&log, nil)), dir, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		failing := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "1")
 			if test.before != nil {
 				test.before(w)
 			}
 			dir.Close() // It now fails as after a disk's error.
 			test.after(w)
-		}))
+		})
+		handler := Wrap(slog.New(slog.NewJSONHandler(&log, nil)), dir, failing)
 		outcome := "broken"
 		func() {
 			defer func() { recover() }()

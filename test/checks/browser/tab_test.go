@@ -176,7 +176,12 @@ func (p *tab) waitFor(description, condition string) {
 	p.t.Helper()
 	met := p.await(fmt.Sprintf(`new Promise((resolve) => {
 		const met = () => { try { return Boolean(%s); } catch { return false; } };
-		const finish = (value) => { observer.disconnect(); clearInterval(timer); clearTimeout(limit); resolve(value); };
+		const finish = (value) => {
+			observer.disconnect();
+			clearInterval(timer);
+			clearTimeout(limit);
+			resolve(value);
+		};
 		const check = () => { if (met()) finish(true); };
 		const observer = new MutationObserver(check);
 		const timer = setInterval(check, 100);
