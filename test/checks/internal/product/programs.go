@@ -88,9 +88,15 @@ type Server struct {
 	Addr    string // the host and the port, which change with each Start
 }
 
-// StartGateway is like [StartService], for the gateway and its services.
+// StartGateway is like [StartService], for the gateway and its services. With -shop, it sets
+// TRUSTED_PROXIES=none and SIGNUP=open, unless an option has another value. The option "SIGNUP="
+// gives the shop's own default, which requires an invitation.
 func StartGateway(t testing.TB, options ...string) *Server {
 	t.Helper()
+	if slices.Contains(options, "-shop") {
+		// If a variable is set twice, the process gets the last value.
+		options = slices.Concat([]string{"TRUSTED_PROXIES=none", "SIGNUP=open"}, options)
+	}
 	return StartService(t, "dongne", options...)
 }
 
