@@ -105,8 +105,8 @@ for (const seller of ['anna', 'bo']) {
   const { items } = dataOf(await bo.GET('/search/search', { params: { query: { seller } } }));
   console.log(`seller=${seller}:`, ...items.map(({ document }) => document.id));
 }
-const { id: listing, seller, title, price } = found.items[0].document;
-if (!listing || !seller || !price) throw new Error('the listing lacks its ID, seller or price');
+const { id: listing, seller, title, price, version } = found.items[0].document;
+if (!listing || !seller || !price || !version) throw new Error('the listing lacks a field');
 
 const events = readEvents(anna);
 await printEvent(events);
@@ -128,7 +128,7 @@ const messages = dataOf(await bo.GET('/chat/rooms/{room}/messages', { params }))
 console.log('messages:', messages.items.map(({ from, text }) => `${from}: ${text}`).join(' | '));
 
 for (let attempt = 1; attempt <= 2; attempt++) {
-  const { response } = await bo.POST('/shop/purchases', { body: { listing, price, title } });
+  const { response } = await bo.POST('/shop/purchases', { body: { listing, price, version } });
   console.log(`purchase: ${response.status}`);
 }
 for (const [login, api] of Object.entries({ anna, bo })) {

@@ -43,7 +43,7 @@ func main() {
 	chat(anna, bo, listing)
 
 	order := api.BuyListingJSONRequestBody{
-		Listing: *listing.Id, Price: *listing.Price, Title: &listing.Title,
+		Listing: *listing.Id, Price: *listing.Price, Version: listing.Version,
 	}
 	for range 2 {
 		fmt.Println("purchase:", must(bo.BuyListingWithResponse(ctx, order)).StatusCode())
@@ -61,9 +61,11 @@ func main() {
 func signUp(login string) user {
 	url := os.Getenv("GATEWAY_URL")
 	anonymous := must(api.NewClientWithResponses(url))
-	credentials := api.SignUpJSONRequestBody{Login: login, Password: "sunny day in seoul"}
-	wantStatus(202, must(anonymous.SignUpWithResponse(ctx, credentials)))
-	first := must(anonymous.LogInWithResponse(ctx, api.LogInJSONRequestBody(credentials))).JSON200
+	const password = "sunny day in seoul"
+	account := api.SignUpJSONRequestBody{Login: login, Password: password}
+	wantStatus(202, must(anonymous.SignUpWithResponse(ctx, account)))
+	credentials := api.LogInJSONRequestBody{Login: login, Password: password}
+	first := must(anonymous.LogInWithResponse(ctx, credentials)).JSON200
 	second := must(anonymous.TokenWithResponse(ctx, grantOf(first))).JSON200
 	third := must(anonymous.TokenWithFormdataBodyWithResponse(ctx, grantOf(second))).JSON200
 
