@@ -30,6 +30,7 @@ func BenchmarkShopBackup(b *testing.B) {
 	}
 	for range scaled(7, 1) {
 		os.Remove(file)
+		os.Remove(filepath.Join(users.dir, "backup-id")) // Otherwise the shop misses the file.
 		timeStart("s/start-first-backup")
 		timeStart("s/start-with-backup")
 

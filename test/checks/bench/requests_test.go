@@ -4,7 +4,6 @@ package bench
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -46,15 +45,15 @@ type backend struct {
 func BenchmarkPocketBase(b *testing.B) {
 	peer := fill(b, startPocketBase(b))
 	programs := product.ProgramDir(b)
-	old := os.Getenv("DONGNE_OLD_PROGRAMS")
-	users := signUpUsers(b, cmp.Or(old, programs)) // An older release may not read newer data.
+	users := signUpUsers(b, programs)
 	backends := map[string]backend{
 		"PocketBase": peer,
 		"gateway":    fill(b, startSystem(b, programs, users).backend()),
 	}
-	if old != "" {
+	if old := os.Getenv("DONGNE_OLD_PROGRAMS"); old != "" {
+		oldUsers := signUpUsers(b, old) // One release may reject another's data or tokens.
 		backup := "BACKUP=" + filepath.Join(b.TempDir(), "backup")
-		backends["old"] = fill(b, startSystem(b, old, users, "-shop", backup).backend())
+		backends["old"] = fill(b, startSystem(b, old, oldUsers, "-shop", backup).backend())
 	}
 	backends["shop"] = fill(b, startSystem(b, programs, users, "-shop").backend())
 	for name, s := range backends {
