@@ -45,9 +45,10 @@ function announce([newest, ...others]) {
   dispatchEvent(new Event('listingschange'));
 }
 
-export async function buy({ id, price, title }) {
-  if (!confirm(`Pay ${won(price)} for this item?\n\n${title}`)) return;
-  await request('POST', '/shop/purchases', { listing: id, price, title });
+// The question has the description, because an update may have replaced the row that the user read.
+export async function buy({ id, price, title, body = '', version }) {
+  if (!confirm(`Pay ${won(price)} for this item?\n\n${title}\n${body}`)) return;
+  await request('POST', '/shop/purchases', { listing: id, price, version });
   showStatus('You have bought ', element('bdi', {}, title), '.');
   updateBalance();
 }
