@@ -24,6 +24,16 @@ function followOtherTabs() {
 addEventListener('storage', followOtherTabs);
 addEventListener('pageshow', followOtherTabs); // A page in the back/forward cache misses events.
 
+// A visitor's invitation stays in the address, so it survives a reload. A user's must not, or they
+// would pass it on with the shop's address. Pasting a link into an open tab only changes the hash.
+const readInvitation = () => location.hash.split('#invitation=')[1];
+function hideInvitation() {
+  if (tokens().user && readInvitation()) history.replaceState(null, '', location.pathname);
+}
+hideInvitation();
+addEventListener('hashchange', hideInvitation);
+addEventListener('hashchange', () => showStatus()); // An error about the previous link is outdated.
+
 // Password managers need these forms' autocomplete, with which Back would restore their text.
 addEventListener('pagehide', () => [ui.login, ui.recover].forEach((form) => form.reset()));
 
@@ -37,7 +47,7 @@ ui.login.onsubmit = action(async (form, event) => {
   const login = form.login.value;
   const password = form.password.value;
   if (event.submitter?.value !== 'signup') return logIn(login, password);
-  await postAsVisitor('/auth/signup', { login, password });
+  await postAsVisitor('/auth/signup', { login, password, invitation: readInvitation() });
   await logIn(login, password).catch(onCode('credentials-wrong', () => {
     throw new Error('This login is taken.');
   }));

@@ -1,14 +1,37 @@
 // This file has the administrator's forms. The services reject anyone else's requests.
 
-import { onCode, request } from './api.js';
+import { isDemo, onCode, request } from './api.js';
 import { currency, parseAmount, walletOf, won } from './money.js';
-import { action, showStatus, ui } from './ui.js';
+import { action, dateAndTime, inTurns, showStatus, ui } from './ui.js';
 
 export function enableAdmin(cashAccount) {
   ui.admin.hidden = false;
   ui.scope.append(new Option('All neighborhoods', 'all', true, true));
   ui.deposit.onsubmit = action((form) => deposit(form, cashAccount));
   ui.resetCode.onsubmit = action(createResetCode);
+  ui.invite.hidden = isDemo; // Anyone can sign up there.
+  ui.invite.onsubmit = action((form, { submitter }) =>
+    submitter?.value === 'revoke' ? revokeInvitations(form) : createInvitation(form));
+}
+
+export const updateBackupNote = inTurns(ui.backupNote, async () => {
+  const { backup_copy } = await request('GET', '/health');
+  if (backup_copy !== 'stale') return;
+  throw new Error('The backup has not reached the other machine for over an hour. ' +
+    'See “Back up” in docs/backup.md.');
+});
+
+async function createInvitation(form) {
+  const { code, expires_at } = await request('POST', '/auth/invitations', {});
+  form.link.value = `${location.origin}/#invitation=${code}`;
+  form.expiry.value = `Anyone with this link can sign up until ${dateAndTime(expires_at)}.`;
+}
+
+async function revokeInvitations(form) {
+  if (!confirm('Revoke all invitation links? Existing users keep their accounts.')) return;
+  await request('DELETE', '/auth/invitations');
+  form.reset();
+  showStatus('All invitation links are revoked.');
 }
 
 // A login becomes part of a path, so it must not have a slash.

@@ -37,7 +37,7 @@ async function fetchOnce(path, options) {
     const { status, headers } = response;
     const text = await response.text(); // The connection can also break during the body.
     const isJSON = headers.get('Content-Type')?.includes('json');
-    const body = isJSON ? JSON.parse(text) : { detail: text };
+    const body = isJSON ? JSON.parse(text) : {};
     if (headers.has('Idempotency-Replayed')) body.isReplayed = true;
     // A service can stay full (507) or switched off for hours, and no one expects a purchase then.
     const isFinal = status < 502 || status === 507 || body.code === 'switched-off';

@@ -1,7 +1,7 @@
 // This file starts the page. Start reading here, and continue with api.js.
 
 import './account.js';
-import { enableAdmin } from './admin.js';
+import { enableAdmin, updateBackupNote } from './admin.js';
 import { followStream, hasLeft, pause, request, signal, user } from './api.js';
 import { updateChat } from './chat.js';
 import { updateListings } from './listings.js';
@@ -29,7 +29,10 @@ async function showMarket() {
   followStream(updateChat);
 
   const me = await request('GET', '/shop/me').catch(showError);
-  if (me?.is_admin) enableAdmin(me.cash_account);
+  if (me?.is_admin) {
+    enableAdmin(me.cash_account);
+    keepCurrent(updateBackupNote, 60);
+  }
   keepCurrent(updateListings, 15);
 }
 

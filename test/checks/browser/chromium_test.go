@@ -1,5 +1,5 @@
-// Package browser uses the pages of the shop and of chat in Chromium. Its tests also need Node.js,
-// nginx and Caddy. Start reading at shop_fixture_test.go.
+// Package browser uses the pages of the shop and of chat in Chromium. Its tests also need Node.js
+// and nginx. Start reading at shop_fixture_test.go.
 //
 // If DONGNE_SCREENSHOTS names a directory, the tests save screenshots there.
 package browser

@@ -105,8 +105,9 @@ type runningShop struct {
 
 func startShop(t *testing.T) runningShop { return startShopWith(t, "-shop") }
 
-func startShopWith(t *testing.T, flag string) runningShop {
-	gateway := product.StartGateway(t, flag, "ADMIN_PASSWORD="+product.Password)
+func startShopWith(t *testing.T, flag string, settings ...string) runningShop {
+	options := append([]string{flag, "ADMIN_PASSWORD=" + product.Password}, settings...)
+	gateway := product.StartGateway(t, options...)
 	s := runningShop{Server: gateway, t: t, isDemo: flag == "-demo", region: "w"}
 	if s.isDemo {
 		s.region = "riverside"
