@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"dongne/test/checks/internal/product"
 )
 
 // listMany creates listings whose titles are the word and a number from 0.
@@ -158,9 +160,9 @@ func TestShopLimitsOfRoomsAndSales(t *testing.T) {
 		shop.createRoom("Offer")
 	}
 	anna.waitFor("200 rooms", roomCountJS+` === 200`)
-	anna.wantJS("document.body.innerText.includes('200 most recent')", "false")
+	anna.wantJS("document.body.innerText.includes('conversations are not listed')", "false")
 	shop.createRoom("Offer")
-	anna.shows("#app", "Only the 200 most recent conversations")
+	anna.shows("#app", "Some older conversations are not listed.")
 
 	// The administrator buys, because other users have a limit on writes.
 	shop.admin.Post("/shop/wallet", nil)
@@ -179,6 +181,70 @@ func TestShopLimitsOfRoomsAndSales(t *testing.T) {
 	sell(199)
 	anna.updateAll()
 	anna.shows("#app", "limited to the latest 200")
+}
+
+// hugeText has the size limit of a message, and takes six times as many bytes in JSON. So a page
+// reaches its limit in bytes after about ten such messages.
+var hugeText = strings.Repeat("<", 8192)
+
+func TestShopStrangersRoomsHideNoConversation(t *testing.T) {
+	t.Parallel()
+	shop := startShop(t)
+	shop.addUser("anna")
+	bo := shop.addUser("bo")
+	shop.list("anna:bike", "Bike", 500)
+	room := product.Decode[shopRoom](bo.Post("/shop/rooms", `{"listing":"anna:bike"}`).Want(200))
+	bo.Post("/chat/rooms/"+room.ID+"/messages", `{"text":"Is it red?"}`).Want(201)
+	// The stranger is the administrator, because other users have a limit on writes.
+	for range 60 {
+		shop.createRoom("Spam").say(hugeText)
+	}
+
+	anna := shop.visit("anna")
+	anna.shows("#rooms", "● bo: Bike")
+	anna.wantJS(roomCountJS+` < 61`, "true")
+	anna.shows("#app", "Some older conversations are not listed.")
+	anna.choose(room)
+	anna.shows("#messages", "Is it red?")
+}
+
+func TestShopShortPagesOfMessages(t *testing.T) {
+	t.Parallel()
+	shop, anna := openSellersPhone(t, 0)
+	room := shop.createRoom("Bike")
+	sayHuge := func(first, last int) {
+		for i := first; i <= last; i++ {
+			room.say(fmt.Sprint(i, hugeText[2:]))
+		}
+	}
+	showsAll := func(count int) {
+		t.Helper()
+		anna.waitFor(fmt.Sprint(count, " messages"), fmt.Sprintf(`messages.children.length === %d &&
+			[...messages.children].every((row, i) => parseInt(row.lastChild.data) === i + 1)`, count))
+	}
+	sayHuge(1, 15)
+	anna.choose(room)
+	anna.pressWithKeyboard("earlier")
+	showsAll(15)
+
+	// The page misses more than two short pages, and fills the gap.
+	anna.runJS(`held = /GET .chat.rooms/`)
+	sayHuge(16, 40)
+	anna.runJS(`release()`)
+	showsAll(40)
+}
+
+func TestShopShortPageOfListings(t *testing.T) {
+	t.Parallel()
+	shop, anna := openSellersPhone(t, 0)
+	for i := range 30 {
+		listing := map[string]any{"title": fmt.Sprint("Cup ", i), "body": hugeText[:4096], "region": "w"}
+		shop.admin.Put(fmt.Sprint("/search/documents/admin:", i), listing).Want(200)
+	}
+	anna.updateListings()
+	anna.pressWithKeyboard("more")
+	anna.showsListings(30, "Cup 0")
+	anna.wantJS("more.checkVisibility()", "false")
 }
 
 func TestShopSearchForShapes(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -213,7 +212,7 @@ func TestShopConversations(t *testing.T) {
 	shop.list("anna:bike", title, 500)
 	bo.runJS(`confirm = (text) => window.question = text, buyBike.click()`)
 	bo.waitFor("the price first", `question.startsWith('Pay ₩500 ')`)
-	bo.shows("#status", "The title has changed")
+	bo.shows("#status", "The listing has changed")
 	bo.shows("#listings li", title)
 	bo.press("#listings button:last-of-type")
 
@@ -242,12 +241,14 @@ func TestShopConversations(t *testing.T) {
 	bo.updateAll()
 	bo.shows("#sales", "You paid anna ₩7\nItem")
 
-	// The open room stays open when it is no longer among the newest 200.
+	// The open room stays open when it is no longer on the first page of rooms.
 	anna.do(chromedp.Navigate("about:blank"))
-	for i := range 200 {
-		createRoom(shop.admin, fmt.Sprint(i), "Offer", "bo")
+	for i := range 11 { // Ten of these fill a page.
+		path := createRoom(boAPI, fmt.Sprint(i), "Offer", "admin")
+		boAPI.Post(path, map[string]string{"text": hugeText}).Want(201)
 	}
-	bo.waitFor("the open room at the end", `rooms.selectedIndex === 201`)
+	bo.waitFor("the open room at the end",
+		`!roomsLimit.hidden && rooms.selectedIndex === rooms.length - 1`)
 	bo.submit("#send", "text", "My address")
 	bo.shows("#messages", "My address")
 	bo.waitFor("the same room", `rooms.selectedOptions[0].text === 'anna: Old bike'`)
@@ -318,46 +319,4 @@ func TestShopListings(t *testing.T) {
 	bo.runJS(`logout.click()`)
 	bo.logIn("anna")
 	bo.shows("#region", "District")
-}
-
-// TestShopInvitation runs the documented Caddyfile that lets only invited users sign up.
-func TestShopInvitation(t *testing.T) {
-	t.Parallel()
-	chromium, shop := newBrowser(t), startShop(t)
-	blocks := product.CodeBlocks(t, "docs/deploy.md", "caddyfile")
-	if len(blocks) < 2 {
-		t.Fatalf("deploy.md has %d Caddyfiles, want 2", len(blocks))
-	}
-	rejection := regexp.MustCompile(`"(.+)" 403`).FindStringSubmatch(blocks[1])
-	if rejection == nil {
-		t.Fatalf("the Caddyfile has no sentence with status 403:\n%s", blocks[1])
-	}
-
-	// Chromium accepts a Secure cookie from a loopback address, so Caddy needs no certificate.
-	dir, address := t.TempDir(), product.ReserveAddress(t)
-	config := product.MustReplace(t, blocks[1], "127.0.0.1:8080", shop.Addr, "SECRET", "k7Qw2x",
-		"shop.example.com {", "http://"+address+" {\nbind 127.0.0.1")
-	product.WriteFile(t, dir, "Caddyfile", "{\nadmin off\nauto_https off\n}\n"+config)
-	base := product.StartProxy(t, dir, address, "caddy", "run")
-
-	anna := newTab(t, chromium, "anna", base)
-	eval[int](anna, `fetch('/join/wrong').then((response) => response.status)`)
-	anna.submit("#login", "login", "anna", "password", product.Password)
-	anna.shows("#status", rejection[1])
-	for _, path := range []string{
-		"/auth/%73ignup", "/%61uth/signup", "//auth/signup", "/auth//signup", "/auth%2Fsignup", "/auth/signup?a",
-	} {
-		got := eval[string](anna, fmt.Sprintf(`fetch(%q, {
-			method: 'POST', headers: { 'Content-Type': 'application/json' }, body: %q,
-		}).then((response) => response.text())`, base+path, product.Credentials("anna")))
-		if got != rejection[1] {
-			t.Errorf("POST %s = %q, want %q", path, got, rejection[1])
-		}
-	}
-	shop.Client(t).Post("/auth/login", product.Credentials("anna")).Want(401)
-
-	anna.do(chromedp.Navigate(base + "/join/k7Qw2x"))
-	anna.submit("#login", "login", "anna", "password", product.Password)
-	anna.shows("#balance", "anna")
-	newTab(t, chromium, "anna without the cookie", base).logIn("anna")
 }

@@ -3,11 +3,17 @@ package browser
 // These tests use the shop's page as a seller, and as its administrator.
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/chromedp"
+
+	"dongne/test/checks/internal/product"
 )
 
 func TestShopEditOwnListings(t *testing.T) {
@@ -64,7 +70,7 @@ func TestShopEditOwnListings(t *testing.T) {
 		anna.shows("#status", "bo paid you")
 		anna.retype("#sell [name=description]", "Cheap")
 		anna.press("#save")
-		anna.shows("#status", "This item is no longer for sale.")
+		anna.shows("#status", "This item is already sold.")
 		anna.press("#cancel")
 
 		// An edit does not undo the administrator's removal.
@@ -212,4 +218,42 @@ func TestShopAdministrator(t *testing.T) {
 		anna.submit("#recover", "login", "anna", "code", code, "password", "rainy night in busan")
 		anna.shows("#balance", "₩105,070")
 	})
+}
+
+func TestShopSellerOverTheQuota(t *testing.T) {
+	t.Parallel()
+	shop, anna := openSellersPhone(t, 0)
+	// The administrator stores these, because other users have a limit on writes.
+	listing := map[string]any{"title": "Cup", "body": strings.Repeat("a", 4093), "region": "e"}
+	for i := range 256 {
+		shop.admin.Put(fmt.Sprint("/search/documents/anna:", i), listing).Want(200)
+	}
+	anna.submit("#sell", "item", "Desk", "price", "500")
+	anna.shows("#status", "You have too many listings")
+
+	shop.admin.Delete("/search/documents/anna:0").Want(204)
+	anna.press("#save")
+	anna.showsTitles("Desk")
+}
+
+func TestShopNotesAStaleCopyOfTheBackup(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	shop := startShopWith(t, "-shop", "BACKUP="+filepath.Join(dir, "shop"))
+	product.WriteFile(t, dir, "shop.sent", "")
+	lastSent := time.Now().Add(-2 * time.Hour)
+	product.Must(t, os.Chtimes(filepath.Join(dir, "shop.sent"), lastSent, lastSent))
+	admin := shop.visit("admin")
+	const note = "The backup has not reached the other machine"
+	admin.shows("#admin", note)
+	admin.press(createLink) // An action clears the status, but not this note.
+	admin.shows("#admin", note)
+	admin.runJS(`admin.scrollIntoView()`)
+	admin.checkBothWidths("stale")
+
+	// Another reason for a degraded status is not about the backup.
+	shop.setSwitch("geo", "off")
+	product.WriteFile(t, dir, "shop.sent", "now")
+	admin.updateAll()
+	admin.waitFor("no note", `!backupNote.checkVisibility()`)
 }
