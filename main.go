@@ -17,6 +17,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"dongne/internal/backup"
@@ -47,14 +48,17 @@ var openapi []byte
 
 var usage = `The flags are:
   -shop            adds the shop and its page, limits each user's requests, and logs their writes
-  -demo            adds the shop with play money instead, for this machine only
+  -demo            adds the shop with play money instead, for this machine only, and
+                   changes the default of DATA_DIR to data/demo
   -restore FILE    fills an empty DATA_DIR from a backup, prints the moment restored, and exits
 ` + serve.Usage(defaultPort, defaultDir) + `
   BACKUP           a file that gets the new records of all journals each second
                    (with -shop, DATA_DIR.backup; otherwise none)
   ADMIN            the administrator's login, which no one can sign up with (admin)
   ADMIN_PASSWORD   creates the administrator, or proves that a new ADMIN's account is yours
-  TRUSTED_PROXIES  the addresses and CIDR prefixes whose X-Forwarded-For is trusted (none)`
+  SIGNUP           open, or invitation (with -shop, invitation; otherwise open)
+  TRUSTED_PROXIES  the addresses and CIDR prefixes whose X-Forwarded-For is trusted, or none
+                   (required with -shop; otherwise none)`
 
 const (
 	defaultPort = "8080"
@@ -86,13 +90,21 @@ func main() {
 
 // run restores a backup, or runs the system until a signal arrives or ctx is canceled.
 func run(ctx context.Context, getenv func(string) string, flags mode, out io.Writer) error {
+	dataDir, signup := defaultDir, "open"
+	if flags.isDemo {
+		dataDir = "data/demo"
+	}
+	if flags.isShop {
+		signup = "invitation"
+	}
 	config := gateway.Config{
 		Services:       services,
 		Spec:           openapi,
 		Out:            out,
-		DataDir:        cmp.Or(getenv("DATA_DIR"), defaultDir),
+		DataDir:        cmp.Or(getenv("DATA_DIR"), dataDir),
 		Backup:         getenv("BACKUP"),
 		Admin:          cmp.Or(getenv("ADMIN"), "admin"),
+		Signup:         cmp.Or(getenv("SIGNUP"), signup),
 		LogLevel:       getenv("LOG_LEVEL"),
 		TrustedProxies: getenv("TRUSTED_PROXIES"),
 		IsGuarded:      flags.isShop,
@@ -108,6 +120,10 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 	if flags.isDemo && !shop.IsLoopback(addr) {
 		return fmt.Errorf("-demo gives money to anyone, so HOST must be loopback, not %s", addr)
 	}
+	if flags.isShop && strings.TrimSpace(config.TrustedProxies) == "" {
+		return errors.New("-shop needs TRUSTED_PROXIES, or all clients of a proxy would share one " +
+			"address's limits; set it to the proxy's address, such as 127.0.0.1, or to none")
+	}
 	if flags.isShop && config.Backup == "" { // Without one, a start would accept an older journal.
 		dir, err := filepath.Abs(config.DataDir) // "." has no name to extend.
 		if err != nil {
@@ -122,6 +138,9 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 	defer listener.Close()
 	g, err := gateway.New(config)
 	if err != nil {
+		return err
+	}
+	if err := shop.CheckData(config.DataDir); err != nil {
 		return err
 	}
 	slog.SetDefault(g.Log) // The client in net/http prints its warnings there.

@@ -28,6 +28,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/signal"
 	"regexp"
@@ -48,7 +49,9 @@ var openapi []byte
 
 var usage = serve.Usage(defaultPort, defaultDir) + `
   ADMIN            the administrator's login, which no one can sign up with (admin)
-  ADMIN_PASSWORD   creates the administrator, or proves that a new ADMIN's account is yours`
+  ADMIN_PASSWORD   creates the administrator, or proves that a new ADMIN's account is yours
+  SIGNUP           open, or invitation if each new user needs a code from the administrator (open)
+  TRUSTED_PROXIES  the addresses and CIDR prefixes whose X-Forwarded-For is trusted (none)`
 
 const (
 	defaultPort      = "8081"
@@ -59,13 +62,15 @@ const (
 	maxVerified      = 50_000 // access tokens in the cache of verifyAccess
 	accessLife       = 5 * time.Minute
 	resetLife        = time.Hour
+	invitationLife   = 7 * 24 * time.Hour
 	idleLife         = 30 * 24 * time.Hour // of a session that is not refreshed
 	minPasswordRunes = 15
 	maxPasswordRunes = 256
 	hashRounds       = 600_000 // of PBKDF2, for new passwords
 	maxHashing       = 2       // requests that hash a password concurrently
 	maxHashWait      = 5 * time.Second
-	maxGuesses       = 10 // wrong passwords and reset codes per login in each guessWindow
+	maxGuesses       = 10  // wrong passwords and reset codes per login and address in guessWindow
+	maxGuessesInAll  = 100 // per login in guessWindow
 	guessWindow      = 10 * time.Minute
 	challenge        = `Bearer realm="auth"` // for a 401 (RFC 6750, section 3)
 )
@@ -112,30 +117,38 @@ type session struct {
 
 // A record is one change in the journal. Exactly one field is set.
 type record struct {
-	Key     ed25519.PrivateKey `json:",omitempty"`
-	User    *user              `json:",omitempty"` // created or changed
-	Session *session           `json:",omitempty"` // opened or refreshed
-	Revoked *session           `json:",omitempty"`
-	Admin   string             `json:",omitempty"` // the login that setUpAdmin has accepted
+	User    *user    `json:",omitempty"` // created or changed
+	Session *session `json:",omitempty"` // opened or refreshed
+	Revoked *session `json:",omitempty"`
+	Admin   string   `json:",omitempty"` // the login that setUpAdmin has accepted
+
+	Invitations int    `json:",omitempty"` // their new generation, which revokes all earlier ones
+	Key         []byte `json:",omitempty"` // from an older release; ignored, because backups have it
 }
 
 type service struct {
-	access  serve.Access // without USER_HEADER, because no proxy names the user here
-	admin   string
-	rounds  int // hashRounds, except in tests
-	key     ed25519.PrivateKey
-	hashing chan struct{} // a semaphore; see limitHashing
+	access          serve.Access // without USER_HEADER, because no proxy names the user here
+	admin           string
+	proxies         serve.Proxies
+	needsInvitation bool
+	rounds          int           // hashRounds, except in tests
+	hashing         chan struct{} // a semaphore; see limitHashing
+
+	key          ed25519.PrivateKey
+	keyID        string
+	accessPrefix string // a fixed JWT header, which leaves a client no choice of algorithm
 
 	verified      sync.Map     // claims, by the SHA-256 of their access token
 	verifications atomic.Int64 // counts the additions to verified
 
-	mu        sync.Mutex // guards the fields below
-	journal   *journal.Journal[record]
-	users     map[string]*user
-	sessions  map[string][]*session // by user, least recently refreshed first
-	guesses   map[string]int        // by login or session ID, until windowEnd
-	windowEnd time.Time
-	revoked   int // the number of sessions that have ended early; see withSession
+	mu          sync.Mutex // guards the fields below
+	journal     *journal.Journal[record]
+	users       map[string]*user
+	sessions    map[string][]*session     // by user, least recently refreshed first
+	guesses     map[string][]netip.Prefix // by login or session ID: where each came from, until windowEnd
+	windowEnd   time.Time
+	revoked     int // the number of sessions that have ended early; see withSession
+	invitations int // the generation of the valid ones
 
 	// Only setUpAdmin reads these.
 	firstLogin  string // of the first user in the journal
@@ -146,8 +159,8 @@ type service struct {
 // modifying them, so a reader can keep one without mu.
 func (s *service) apply(change record) {
 	switch {
-	case change.Key != nil:
-		s.key = change.Key
+	case change.Invitations != 0:
+		s.invitations = change.Invitations
 	case change.User != nil:
 		s.users[change.User.Login] = change.User
 		s.firstLogin = cmp.Or(s.firstLogin, change.User.Login)
@@ -217,21 +230,21 @@ func (s *service) rotateSession(refreshToken string) (*session, error) {
 
 // claims is the content of a token.
 type claims struct {
-	User       string `json:"sub"`
+	User       string `json:"sub,omitempty"`
 	Session    string `json:"sid,omitempty"`
-	Expires    int64  `json:"exp,omitempty"`  // in access tokens and reset codes
-	Generation int    `json:"gen,omitempty"`  // in refresh tokens
+	Expires    int64  `json:"exp,omitempty"`  // in all but refresh tokens
+	Generation int    `json:"gen,omitempty"`  // in refresh tokens and invitations
 	Salt       string `json:"salt,omitempty"` // in reset codes
 }
 
-// The prefix is signed too, so one kind of token cannot pass for another. An access token's
-// prefix is a fixed JWT header, which leaves a client no choice of algorithm.
-var (
-	base64URL     = base64.RawURLEncoding.Strict()
-	accessPrefix  = base64URL.EncodeToString([]byte(`{"alg":"EdDSA","kid":"1"}`)) + "."
-	refreshPrefix = "refresh_"
-	resetPrefix   = "reset_"
+// The prefix is signed too, so one kind of token cannot pass for another.
+const (
+	refreshPrefix    = "refresh_"
+	resetPrefix      = "reset_"
+	invitationPrefix = "invite_"
 )
+
+var base64URL = base64.RawURLEncoding.Strict()
 
 // sign returns a token. Ed25519 is deterministic, so a retry gets the same refresh token.
 func (s *service) sign(prefix string, token claims) string {
@@ -260,7 +273,7 @@ func (s *service) verifyAccess(text string) (claims, bool) {
 	if token, found := s.verified.Load(digest); found {
 		return token.(claims), true
 	}
-	token, valid := s.verify(accessPrefix, text)
+	token, valid := s.verify(s.accessPrefix, text)
 	if !valid {
 		return token, false
 	}
@@ -308,18 +321,20 @@ func (s *service) addUser(login, password string) error {
 
 // countGuess counts a guess before it is checked, so that concurrent ones cannot exceed the limit.
 // Each entry in guesses costs a hash, so maxHashing and guessWindow bound the map's size.
-func (s *service) countGuess(counter string) error {
+func (s *service) countGuess(counter string, from netip.Prefix) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Now().After(s.windowEnd) {
-		s.guesses = map[string]int{}
+		s.guesses = map[string][]netip.Prefix{}
 		s.windowEnd = time.Now().Add(guessWindow)
 	}
-	if s.guesses[counter] >= maxGuesses {
+	all := s.guesses[counter]
+	own := slices.DeleteFunc(slices.Clone(all), func(other netip.Prefix) bool { return other != from })
+	if len(own) >= maxGuesses || len(all) >= maxGuessesInAll {
 		wait := time.Until(s.windowEnd).Round(time.Second)
 		return serve.Errorf(429, "throttled", "too many failed attempts; try again in %v", wait)
 	}
-	s.guesses[counter]++
+	s.guesses[counter] = append(all, from)
 	return nil
 }
 
@@ -333,11 +348,11 @@ func (s *service) userOrDecoy(login string) *user {
 
 // checkPassword returns the user if the password is correct. A wrong one counts against counter,
 // which is a login or a session ID.
-func (s *service) checkPassword(counter, login, password string) (*user, error) {
+func (s *service) checkPassword(counter, login, password string, from netip.Prefix) (*user, error) {
 	if !loginPattern.MatchString(login) {
 		return nil, errCredentials
 	}
-	if err := s.countGuess(counter); err != nil {
+	if err := s.countGuess(counter, from); err != nil {
 		return nil, err
 	}
 	account := s.userOrDecoy(login)
@@ -348,13 +363,15 @@ func (s *service) checkPassword(counter, login, password string) (*user, error) 
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.guesses[counter] = max(0, s.guesses[counter]-1) // A correct password does not count.
+	if i := slices.Index(s.guesses[counter], from); i >= 0 { // A correct password does not count.
+		s.guesses[counter] = slices.Delete(s.guesses[counter], i, i+1)
+	}
 	return account, nil
 }
 
 // openSession returns a new session if the password is correct.
-func (s *service) openSession(login, password string) (*session, error) {
-	account, err := s.checkPassword(login, login, password)
+func (s *service) openSession(login, password string, from netip.Prefix) (*session, error) {
+	account, err := s.checkPassword(login, login, password, from)
 	if err != nil {
 		return nil, err
 	}
@@ -385,7 +402,7 @@ func (s *service) replaceUser(changed *user, keepID string) error {
 // replacePassword stores a new password if the old one is correct. It counts guesses by session,
 // so a stranger cannot block it.
 func (s *service) replacePassword(current *session, oldPassword, newPassword string) error {
-	account, err := s.checkPassword(current.ID, current.User, oldPassword)
+	account, err := s.checkPassword(current.ID, current.User, oldPassword, netip.Prefix{})
 	if err != nil {
 		return err
 	}
@@ -443,20 +460,31 @@ func (s *service) limitHashing(work func() error) error {
 
 func normalizeLogin(login string) string { return strings.ToLower(strings.TrimSpace(login)) }
 
-func readCredentials(r *http.Request) (login, password string, err error) {
-	var body struct{ Login, Password string }
-	err = serve.ReadJSON(r, &body)
-	return normalizeLogin(body.Login), body.Password, err
+// checkInvitation fails if sign-up is not open, and the code is not a valid invitation.
+func (s *service) checkInvitation(code string) error {
+	token, valid := s.verify(invitationPrefix, code)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	valid = valid && token.Generation == s.invitations && time.Now().Unix() < token.Expires
+	if s.needsInvitation && !valid {
+		return serve.Errorf(403, "invitation-invalid",
+			"the invitation is missing, expired or revoked; ask the administrator for one")
+	}
+	return nil
 }
 
 // signUp treats the administrator's login as taken, because other services trust it. The same goes
 // for "admin", whose user would become the administrator after a start without ADMIN.
 func (s *service) signUp(w http.ResponseWriter, r *http.Request) error {
-	login, password, err := readCredentials(r)
-	if err != nil {
+	var body struct{ Login, Password, Invitation string }
+	if err := serve.ReadJSON(r, &body); err != nil {
 		return err
 	}
-	err = s.limitHashing(func() error {
+	if err := s.checkInvitation(body.Invitation); err != nil {
+		return err
+	}
+	login, password := normalizeLogin(body.Login), body.Password
+	err := s.limitHashing(func() error {
 		if login == s.admin || login == "admin" {
 			// Do the work of addUser, so that neither the response nor its time reveals ADMIN.
 			_, err := s.newUser(login, password)
@@ -471,13 +499,13 @@ func (s *service) signUp(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *service) logIn(w http.ResponseWriter, r *http.Request) error {
-	login, password, err := readCredentials(r)
-	if err != nil {
+	var body struct{ Login, Password string }
+	if err := serve.ReadJSON(r, &body); err != nil {
 		return err
 	}
 	var opened *session
-	err = s.limitHashing(func() (err error) {
-		opened, err = s.openSession(login, password)
+	err := s.limitHashing(func() (err error) {
+		opened, err = s.openSession(normalizeLogin(body.Login), body.Password, s.proxies.ClientNetwork(r))
 		return err
 	})
 	if errors.Is(err, errCredentials) {
@@ -534,7 +562,7 @@ func (s *service) writeTokens(w http.ResponseWriter, current *session) error {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Auth-Request-User", current.User) // A proxy can limit refreshes by user.
 	return serve.WriteJSON(w, 200, map[string]any{
-		"access_token":  s.sign(accessPrefix, access),
+		"access_token":  s.sign(s.accessPrefix, access),
 		"refresh_token": s.sign(refreshPrefix, refresh),
 		"token_type":    "Bearer",
 		"expires_in":    accessLife.Seconds(),
@@ -569,17 +597,21 @@ func (s *service) withSession(handle sessionHandler) serve.HandlerFunc {
 	}
 }
 
-// withOperator admits the administrator's token, and anyone whom access admits.
-func (s *service) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
-	withToken := s.withSession(func(w http.ResponseWriter, r *http.Request, current *session) error {
+// withAdmin calls handle only for the administrator's access token.
+func (s *service) withAdmin(handle serve.HandlerFunc) serve.HandlerFunc {
+	return s.withSession(func(w http.ResponseWriter, r *http.Request, current *session) error {
 		if current.User != s.admin {
 			return serve.ErrNotAdmin
 		}
 		return handle(w, r)
 	})
+}
+
+// withOperator is like withAdmin, but also admits anyone whom access admits.
+func (s *service) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if serve.HasToken(r) {
-			return withToken(w, r)
+			return s.withAdmin(handle)(w, r)
 		}
 		return s.access.WithOperator(handle)(w, r)
 	}
@@ -618,7 +650,7 @@ func (s *service) resetPassword(w http.ResponseWriter, r *http.Request) error {
 	login := normalizeLogin(body.Login)
 	err := s.limitHashing(func() error { return s.redeemCode(login, body.Code, body.New) })
 	if errors.Is(err, errResetCode) {
-		if err := s.countGuess(login); err != nil {
+		if err := s.countGuess(login, s.proxies.ClientNetwork(r)); err != nil {
 			return err
 		}
 		w.Header().Set("WWW-Authenticate", challenge)
@@ -626,11 +658,8 @@ func (s *service) resetPassword(w http.ResponseWriter, r *http.Request) error {
 	return serve.NoContent(w, err)
 }
 
-// findManagedUser returns the user in the path. It fails unless the caller is the administrator.
-func (s *service) findManagedUser(r *http.Request, current *session) (*user, error) {
-	if current.User != s.admin {
-		return nil, serve.ErrNotAdmin
-	}
+// findUser returns the user in the path, or a 404.
+func (s *service) findUser(r *http.Request) (*user, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if account := s.users[r.PathValue("user")]; account != nil {
@@ -639,8 +668,8 @@ func (s *service) findManagedUser(r *http.Request, current *session) (*user, err
 	return nil, serve.Errorf(404, "user-unknown", "there is no user %q", r.PathValue("user"))
 }
 
-func (s *service) addResetCode(w http.ResponseWriter, r *http.Request, current *session) error {
-	account, err := s.findManagedUser(r, current)
+func (s *service) addResetCode(w http.ResponseWriter, r *http.Request) error {
+	account, err := s.findUser(r)
 	if err != nil {
 		return err
 	}
@@ -655,9 +684,29 @@ func (s *service) addResetCode(w http.ResponseWriter, r *http.Request, current *
 	})
 }
 
+// addInvitation responds with a code that any number of users can sign up with. It stores nothing.
+func (s *service) addInvitation(w http.ResponseWriter, r *http.Request) error {
+	if err := serve.ReadJSON(r, &struct{}{}); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	token := claims{Generation: s.invitations, Expires: time.Now().Add(invitationLife).Unix()}
+	s.mu.Unlock()
+	return serve.WriteJSON(w, 201, map[string]any{
+		"code":       s.sign(invitationPrefix, token),
+		"expires_at": time.Unix(token.Expires, 0).UTC(),
+	})
+}
+
+func (s *service) revokeInvitations(w http.ResponseWriter, _ *http.Request) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return serve.NoContent(w, s.journal.Add(record{Invitations: s.invitations + 1}))
+}
+
 // setBan bans a user for PUT, and lifts the ban for DELETE.
-func (s *service) setBan(w http.ResponseWriter, r *http.Request, current *session) error {
-	account, err := s.findManagedUser(r, current)
+func (s *service) setBan(w http.ResponseWriter, r *http.Request) error {
+	account, err := s.findUser(r)
 	if err != nil {
 		return err
 	}
@@ -697,7 +746,7 @@ func (s *service) getBan(w http.ResponseWriter, r *http.Request) error {
 // publicKeys returns the key that verifies access tokens, in the format of RFC 8037.
 func (s *service) publicKeys(w http.ResponseWriter, _ *http.Request) error {
 	public := base64URL.EncodeToString(s.key.Public().(ed25519.PublicKey))
-	key := map[string]any{"kty": "OKP", "crv": "Ed25519", "alg": "EdDSA", "kid": "1", "x": public}
+	key := map[string]any{"kty": "OKP", "crv": "Ed25519", "alg": "EdDSA", "kid": s.keyID, "x": public}
 	return serve.WriteJSON(w, 200, map[string]any{"keys": []any{key}})
 }
 
@@ -709,9 +758,11 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "POST /logout", Handle: s.withSession(s.logOut)},
 		{Pattern: "POST /password", Handle: s.withSession(s.changePassword)},
 		{Pattern: "POST /password/reset", Handle: s.resetPassword},
-		{Pattern: "POST /users/{user}/reset-code", Handle: s.withSession(s.addResetCode)},
-		{Pattern: "PUT /users/{user}/disabled", Handle: s.withSession(s.setBan)},
-		{Pattern: "DELETE /users/{user}/disabled", Handle: s.withSession(s.setBan)},
+		{Pattern: "POST /users/{user}/reset-code", Handle: s.withAdmin(s.addResetCode)},
+		{Pattern: "PUT /users/{user}/disabled", Handle: s.withAdmin(s.setBan)},
+		{Pattern: "DELETE /users/{user}/disabled", Handle: s.withAdmin(s.setBan)},
+		{Pattern: "POST /invitations", Handle: s.withAdmin(s.addInvitation)},
+		{Pattern: "DELETE /invitations", Handle: s.withAdmin(s.revokeInvitations)},
 		{Pattern: "GET /userinfo", Handle: s.withSession(s.userInfo)},
 		{Pattern: "GET /authz/auth-request", Handle: s.withSession(s.authRequest)},
 		{Pattern: "GET /authz/users/{user}", Handle: s.access.WithAdmin(s.getBan)}, // for the shop
@@ -720,7 +771,8 @@ func (s *service) routes() []serve.Route {
 	}
 }
 
-// openService loads the journal, and creates the signing key on the first start.
+// openService loads the journal and the signing key. The key has a file of its own, so that a backup
+// cannot sign tokens, and deleting that file replaces the key.
 func openService(dir *journal.Dir, admin string) (*service, error) {
 	s := &service{
 		admin:    admin,
@@ -735,11 +787,12 @@ func openService(dir *journal.Dir, admin string) (*service, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.key != nil {
-		return s, nil
-	}
-	_, key, _ := ed25519.GenerateKey(nil) // The default source of randomness cannot fail.
-	return s, s.journal.Append(record{Key: key})
+	stored, err := serve.OpenKey(dir, "signing-key")
+	seed := sha256.Sum256([]byte(stored.Secret))
+	s.key = ed25519.NewKeyFromSeed(seed[:])
+	s.keyID = fmt.Sprintf("%.8x", s.key.Public())
+	s.accessPrefix = base64URL.EncodeToString([]byte(`{"alg":"EdDSA","kid":"`+s.keyID+`"}`)) + "."
+	return s, err
 }
 
 // setUpAdmin creates the administrator if there is a password. It promotes an existing user only if
@@ -758,7 +811,7 @@ func (s *service) setUpAdmin(password string) error {
 	exists := s.users[s.admin] != nil
 	switch {
 	case exists && s.admin != proven:
-		if _, err := s.checkPassword(s.admin, s.admin, password); err != nil {
+		if _, err := s.checkPassword(s.admin, s.admin, password, netip.Prefix{}); err != nil {
 			return fmt.Errorf("the user %s is not recorded as the administrator; start once with "+
 				"their password, or choose an unused login, as you must if they are banned", s.admin)
 		}
@@ -777,6 +830,14 @@ func (s *service) setUpAdmin(password string) error {
 
 // run loads the data, and serves requests until ctx is canceled or a write fails.
 func run(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
+	signup := cmp.Or(getenv("SIGNUP"), "open")
+	if signup != "open" && signup != "invitation" {
+		return fmt.Errorf("SIGNUP=%q is not open or invitation", signup)
+	}
+	proxies, err := serve.ParseProxies(getenv("TRUSTED_PROXIES"))
+	if err != nil {
+		return err
+	}
 	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), "journal", log)
 	if err != nil {
 		return err
@@ -786,15 +847,16 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	if err != nil {
 		return err
 	}
-	s.access.Key, err = serve.OpenKey(dir)
+	s.proxies, s.needsInvitation = proxies, signup == "invitation"
+	s.access.Key, err = serve.OpenKey(dir, serve.KeyFile)
 	if err != nil {
 		return err
 	}
 	if err := s.setUpAdmin(getenv("ADMIN_PASSWORD")); err != nil {
 		return fmt.Errorf("cannot use ADMIN and ADMIN_PASSWORD: %w", err)
 	}
-	if s.users[s.admin] == nil && s.users[s.storedAdmin] != nil {
-		log.Warn("there is no administrator, because no user has the login in ADMIN")
+	if s.users[s.admin] == nil {
+		log.Warn("there is no administrator; check ADMIN, or set ADMIN_PASSWORD to create one")
 	}
 
 	handler := serve.Handler(openapi, maxBodyBytes, s.routes())

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -45,12 +46,12 @@ func TestAPI(t *testing.T) {
 	const jsonGrant = `{"grant_type":"refresh_token","refresh_token":"`
 	s := open(t, t.TempDir())
 	anna := logIn(t, s)
-	token, _ := s.verify(accessPrefix, anna.Access)
+	token, _ := s.verify(s.accessPrefix, anna.Access)
 	stranger := open(t, t.TempDir()) // has another key
-	forgedAccess := stranger.sign(accessPrefix, token)
+	forgedAccess := stranger.sign(s.accessPrefix, token)
 	forgedRefresh := stranger.sign(refreshPrefix, token)
 	token.Expires = time.Now().Unix()
-	expired := s.sign(accessPrefix, token)
+	expired := s.sign(s.accessPrefix, token)
 	longLogin := "0._-" + strings.Repeat("a", 60)
 	shortest := strings.Repeat("가", minPasswordRunes) // Each character has three bytes.
 	longest := strings.Repeat("가", maxPasswordRunes)
@@ -104,7 +105,7 @@ func TestAPI(t *testing.T) {
 		{"GET /userinfo", expired, "", 401, `[Bearer error="invalid_token"]`},
 		{"GET /userinfo", forgedAccess, "", 401, "token-invalid"},
 		{"GET /userinfo", expired, "", 401, "token-invalid"},
-		{"GET /userinfo", strings.TrimPrefix(anna.Access, accessPrefix), "", 401, "token-invalid"},
+		{"GET /userinfo", strings.TrimPrefix(anna.Access, s.accessPrefix), "", 401, "token-invalid"},
 		{"GET /userinfo", anna.Refresh, "", 401, "token-invalid"},
 		{"GET /userinfo", anna.Access, "", 200, `"sub":"anna"`},
 		{"GET /authz/auth-request", anna.Access, "", 200, "X-Auth-Request-User:[anna]"},
@@ -488,7 +489,7 @@ func TestReset(t *testing.T) {
 	anna, code, otherCode := logIn(t, s), issueCode(t, s), issueCode(t, s)
 	token, _ := s.verify(resetPrefix, code)
 	forged := open(t, t.TempDir()).sign(resetPrefix, token)
-	for _, wrong := range []string{"", forged, s.sign(accessPrefix, token), anna.Refresh} {
+	for _, wrong := range []string{"", forged, s.sign(s.accessPrefix, token), anna.Refresh} {
 		reset(s, "anna", wrong, newPassword).want(t, 401)
 	}
 	reset(s, "admin", code, newPassword).want(t, 401)
@@ -525,25 +526,161 @@ func TestCodesWorkAfterBanIsLifted(t *testing.T) {
 	logIn(t, s)
 }
 
-// TestBackup restores a copy of the journal that was taken before bo signed up.
-func TestBackup(t *testing.T) {
+// A restored copy has the users, but can neither use nor sign the original's tokens.
+func TestBackupLacksTheSigningKey(t *testing.T) {
 	dir, backup := t.TempDir(), t.TempDir()
-	s := open(t, dir)
-	anna := logIn(t, s)
+	live := open(t, dir)
+	anna := logIn(t, live)
 	data, err := os.ReadFile(filepath.Join(dir, "journal"))
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(backup, "journal"), data, 0o600))
 	if strings.Contains(string(data), password) {
 		t.Error("the journal contains a password")
 	}
-	send(s, "POST /signup", "", credentials("bo", password)).want(t, 202)
-	bo := send(s, "POST /login", "", credentials("bo", password)).want(t, 200)
-	code := send(s, "POST /users/bo/reset-code", logInAdmin(t, s), "{}").want(t, 201).Code
 
-	s = open(t, backup)
-	checkSession(t, s, anna, true)
-	checkSession(t, s, bo, false)
-	reset(s, "bo", code, password).want(t, 401)
+	restored := open(t, backup)
+	checkSession(t, restored, anna, false)
+	code := issueCode(t, restored)
+	reset(live, "anna", code, newPassword).want(t, 401)
+	reset(restored, "anna", code, newPassword).want(t, 204)
+	checkSession(t, live, anna, true)
+}
+
+func TestStoredKeyIsIgnored(t *testing.T) {
+	dir := t.TempDir()
+	thief := open(t, t.TempDir())
+	data, err := json.Marshal(record{Key: thief.key})
+	must(t, err)
+	must(t, journal.CreateFile(filepath.Join(dir, "journal"), journal.Line(data)))
+	s := open(t, dir)
+	token := claims{User: "anna", Salt: s.users["anna"].Salt, Expires: time.Now().Add(time.Hour).Unix()}
+	reset(s, "anna", thief.sign(resetPrefix, token), newPassword).want(t, 401)
+	reset(s, "anna", s.sign(resetPrefix, token), newPassword).want(t, 204)
+}
+
+func TestDeletingTheKeyReplacesIt(t *testing.T) {
+	dir := t.TempDir()
+	keyOf := func(s testService) struct{ Alg, Kid, X string } {
+		return send(s, "GET /.well-known/jwks.json", "", "").want(t, 200).Keys[0]
+	}
+	s := open(t, dir)
+	anna, code, old := logIn(t, s), issueCode(t, s), keyOf(s)
+	must(t, os.Remove(filepath.Join(dir, "signing-key")))
+
+	s = open(t, dir)
+	if got := keyOf(s); got.Kid == old.Kid || got.X == old.X {
+		t.Errorf("the key is %v after %v, want another key and ID", got, old)
+	}
+	checkSession(t, s, anna, false)
+	reset(s, "anna", code, newPassword).want(t, 401)
+	checkSession(t, s, logIn(t, s), true)
+}
+
+func TestInvitations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		var s testService
+		restart := func() {
+			s = open(t, dir)
+			s.needsInvitation = true
+		}
+		invite := func() string {
+			got := send(s, "POST /invitations", logInAdmin(t, s), "{}").want(t, 201)
+			if want := time.Now().Add(invitationLife); !got.ExpiresAt.Equal(want) {
+				t.Errorf("the invitation expires at %v, want %v", got.ExpiresAt, want)
+			}
+			return got.Code
+		}
+		users := 0
+		signUp := func(code string, wantSignUp, wantLogin int) response {
+			t.Helper()
+			users++
+			login := fmt.Sprint("user", users)
+			body := fmt.Sprintf(`{"login":%q,"password":%q,"invitation":%q}`, login, password, code)
+			send(s, "POST /signup", "", body).want(t, wantSignUp)
+			return send(s, "POST /login", "", credentials(login, password)).want(t, wantLogin)
+		}
+
+		restart()
+		first, second := invite(), invite()
+		stranger := open(t, t.TempDir())
+		forged := send(stranger, "POST /invitations", logInAdmin(t, stranger), "{}").Code
+		for _, code := range []string{"", "invite_", forged, issueCode(t, s), logIn(t, s).Access} {
+			signUp(code, 403, 401)
+		}
+		neighbor := signUp(first, 202, 200)
+		send(s, "POST /invitations", neighbor.Access, "{}").want(t, 403)
+		send(s, "DELETE /invitations", neighbor.Access, "").want(t, 403)
+		restart()
+		signUp(first, 202, 200)
+		signUp(second, 202, 200)
+
+		send(s, "DELETE /invitations", logInAdmin(t, s), "").want(t, 204)
+		later := invite()
+		for range 2 {
+			signUp(first, 403, 401)
+			signUp(second, 403, 401)
+			signUp(later, 202, 200)
+			checkSession(t, s, neighbor, true)
+			restart()
+		}
+		time.Sleep(invitationLife - time.Second)
+		signUp(later, 202, 200)
+		time.Sleep(time.Second)
+		signUp(later, 403, 401)
+		s.needsInvitation = false // An old link must not keep a user out of an open shop.
+		signUp(later, 202, 200)
+	})
+}
+
+func TestGuessesBlockOnlyTheirAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir())
+		s.listener = &net.UnixAddr{}
+		logInFrom := func(addr, password string, want int) {
+			t.Helper()
+			s.forwardedFor = addr
+			send(s, "POST /login", "", credentials("anna", password)).want(t, want)
+		}
+		for network := range maxGuessesInAll / maxGuesses {
+			logInFrom("192.0.2.1", password, 200)
+			addr := func(host int) string { return fmt.Sprintf("2001:db8:0:%d::%d", network, host) }
+			for host := range maxGuesses {
+				logInFrom(addr(host), "wrong", 401)
+			}
+			for range maxGuessesInAll { // A rejected attempt does not count.
+				logInFrom(addr(99), password, 429)
+			}
+		}
+		logInFrom("192.0.2.1", password, 429)
+		reset(s, "anna", issueCode(t, s), password).want(t, 204)
+		logInFrom("2001:db8::1", password, 200)
+	})
+}
+
+func TestOnlyATrustedProxyNamesTheAddress(t *testing.T) {
+	for setting, want := range map[string]int{"none": 429, "192.0.2.1": 200} { // httptest's peer
+		synctest.Test(t, func(t *testing.T) {
+			s := open(t, t.TempDir())
+			s.proxies, _ = serve.ParseProxies(setting)
+			s.forwardedFor = "198.51.100.1"
+			for range maxGuesses {
+				send(s, "POST /login", "", credentials("anna", "wrong")).want(t, 401)
+			}
+			s.forwardedFor = "198.51.100.2"
+			send(s, "POST /login", "", credentials("anna", password)).want(t, want)
+		})
+	}
+}
+
+func TestBadSettings(t *testing.T) {
+	for name, value := range map[string]string{"SIGNUP": "closed", "TRUSTED_PROXIES": "localhost"} {
+		env := map[string]string{name: value, "DATA_DIR": t.TempDir(), "PORT": "0"}
+		err := run(t.Context(), func(name string) string { return env[name] }, testLog(t))
+		if err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("run(%s=%s) = %v, want an error that names the setting", name, value, err)
+		}
+	}
 }
 
 func TestResetCodeExpires(t *testing.T) {
@@ -847,7 +984,7 @@ func TestThrottleLastsForItsWindow(t *testing.T) {
 
 		// Nothing that happens to other logins clears it either.
 		for n := range 10_500 {
-			s.openSession(fmt.Sprint("user", n), "wrong") // This is much faster than send.
+			s.openSession(fmt.Sprint("user", n), "wrong", netip.Prefix{}) // This is much faster than send.
 		}
 		code := send(s, "POST /users/admin/reset-code", logInAdmin(t, s), "{}").want(t, 201).Code
 		reset(s, "admin", code, password).want(t, 204)
@@ -1007,14 +1144,16 @@ func TestBannedUserCannotBecomeAdmin(t *testing.T) {
 	}
 }
 
-// open returns a service with cheap hashes and the user anna.
 // A testService has the directory whose gate its responses pass.
 type testService struct {
 	*service
 	dir      *journal.Dir
 	listener net.Addr // a Unix socket if the gateway sends the requests
+
+	forwardedFor string
 }
 
+// open returns a service with cheap hashes and the user anna.
 func open(t *testing.T, path string) testService {
 	t.Helper()
 	dir := openDir(t, path)
@@ -1047,6 +1186,7 @@ func send(s testService, route, token, body string) response {
 	if path == "/oauth2/token" && !strings.HasPrefix(body, "{") {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
+	r.Header.Set("X-Forwarded-For", s.forwardedFor)
 	r.Header.Set("X-Request-Id", "1") // so that two responses can be equal
 	r = r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, s.listener))
 	if token != "" {

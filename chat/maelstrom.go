@@ -134,7 +134,10 @@ func fetchAll[T any](list serve.UserHandler, roomID, cursorName string) (items [
 		if err := list(response, request, streamUser); err != nil {
 			return nil, err
 		}
-		var fetched page[T]
+		var fetched struct {
+			Items []T
+			Next  string
+		}
 		if err := json.Unmarshal(response.Body.Bytes(), &fetched); err != nil {
 			return nil, err
 		}

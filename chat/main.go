@@ -149,12 +149,15 @@ func (m *message) content() string { return fmt.Sprintf("message %q %q", m.Room,
 
 func (m *message) addTo(n *node) []string {
 	m.Room, m.From = n.intern(m.Room), n.intern(m.From)
+	n.hasWritten[membership{m.Room, m.From}] = true
 	i, _ := slices.BinarySearchFunc(n.messages[m.Room], m.ID, compareID)
 	n.messages[m.Room] = slices.Insert(n.messages[m.Room], i, m)
 	return n.rooms[m.Room].Members
 }
 
 func (m *message) announcement() (string, any) { return "message", m }
+
+type membership struct{ room, user string }
 
 // A requestID identifies a request that has an Idempotency-Key.
 type requestID struct{ user, key string }
@@ -202,6 +205,8 @@ type node struct {
 	feeds     map[string]*feed      // by user
 	names     map[string]string     // see intern
 	changed   chan struct{}         // closed and replaced when events grows
+
+	hasWritten map[membership]bool
 }
 
 // newNode starts a new origin. It cannot continue the last one, because after a disk is lost or
@@ -218,6 +223,8 @@ func newNode(name string) *node {
 		feeds:     map[string]*feed{},
 		names:     map[string]string{},
 		changed:   make(chan struct{}),
+
+		hasWritten: map[membership]bool{},
 	}
 }
 
@@ -511,11 +518,6 @@ func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) err
 	return a.create(w, r, event{Room: created})
 }
 
-type page[T any] struct {
-	Items []T    `json:"items"`
-	Next  string `json:"next,omitempty"`
-}
-
 var idPattern = regexp.MustCompile(`^[0-9a-f]{14}-.+$`)
 
 // readPage returns the page size, and the ID in the named parameter, before which the page ends.
@@ -532,18 +534,19 @@ func readPage(r *http.Request, name string) (limit int, before string, err error
 // of the journal and the gossip.
 type listedRoom struct {
 	room
-	Last     *message `json:"last,omitempty"`
-	latestID string   // of Last, or else of the room
+	Last         *message `json:"last,omitempty"`
+	position     string   // in the list: the ID of Last or else of the room, but see demoteUnanswered
+	isUnanswered bool     // The user has neither created it nor written in it.
 }
 
 // withLast returns a room with its last message. The caller holds mu.
 func (n *node) withLast(r room) listedRoom {
 	messages := n.messages[r.ID]
 	if len(messages) == 0 {
-		return listedRoom{room: r, latestID: r.ID}
+		return listedRoom{room: r, position: r.ID}
 	}
 	last := messages[len(messages)-1]
-	return listedRoom{room: r, Last: last, latestID: last.ID}
+	return listedRoom{room: r, Last: last, position: last.ID}
 }
 
 func (a api) getRoom(w http.ResponseWriter, r *http.Request, user string) error {
@@ -562,21 +565,47 @@ func (a api) listRooms(w http.ResponseWriter, r *http.Request, user string) erro
 	if err != nil {
 		return err
 	}
-	rooms := []listedRoom{}
+	var rooms []listedRoom
 	a.mu.Lock()
 	for _, room := range a.roomsOf[user] {
-		if listed := a.withLast(*room); listed.latestID < before {
-			rooms = append(rooms, listed)
-		}
+		listed := a.withLast(*room)
+		listed.isUnanswered = room.Owner != user && !a.hasWritten[membership{room.ID, user}]
+		rooms = append(rooms, listed)
 	}
 	a.mu.Unlock()
 
-	slices.SortFunc(rooms, func(x, y listedRoom) int { return cmp.Compare(y.latestID, x.latestID) })
-	result := page[listedRoom]{Items: rooms[:min(limit, len(rooms))]}
-	if len(rooms) > limit {
-		result.Next = rooms[limit-1].latestID
+	slices.SortFunc(rooms, byPosition)
+	demoteUnanswered(rooms)
+	rooms = slices.DeleteFunc(rooms, func(listed listedRoom) bool { return listed.position >= before })
+	page, err := serve.NewPage(rooms, limit, func(last listedRoom) string { return last.position })
+	if err != nil {
+		return err
 	}
-	return serve.WriteJSON(w, 200, result)
+	return serve.WriteJSON(w, 200, page)
+}
+
+func byPosition(x, y listedRoom) int { return cmp.Compare(y.position, x.position) }
+
+// demoteUnanswered keeps strangers from pushing a user's conversations off the first page. Once the
+// unanswered rooms in a sorted list have used their share of it, the others move to the list's end.
+func demoteUnanswered(rooms []listedRoom) {
+	const minRoomBytes = 2 << 10 // so that small rooms cannot use up a page's items
+	const ownerShareBytes, shareBytes = 8 * minRoomBytes, 100 * minRoomBytes
+	total, byOwner := 0, map[string]int{}
+	for i, listed := range rooms {
+		if !listed.isUnanswered {
+			continue
+		}
+		if total >= shareBytes || byOwner[listed.Owner] >= ownerShareBytes {
+			rooms[i].position = "00000000000000-" + listed.position // an ID with the clock 0
+			continue
+		}
+		data, _ := json.Marshal(listed) // NewPage reports any error.
+		size := max(len(data), minRoomBytes)
+		total += size
+		byOwner[listed.Owner] += size
+	}
+	slices.SortFunc(rooms, byPosition)
 }
 
 func (a api) postMessage(w http.ResponseWriter, r *http.Request, user string) error {
@@ -607,13 +636,16 @@ func (a api) listMessages(w http.ResponseWriter, r *http.Request, user string) e
 	a.mu.Lock()
 	all := a.messages[r.PathValue("room")]
 	end, _ := slices.BinarySearchFunc(all, before, compareID)
-	result := page[*message]{Items: append([]*message{}, all[max(end-limit, 0):end]...)}
+	latest := slices.Clone(all[max(end-limit-1, 0):end])
 	a.mu.Unlock()
 
-	if end > limit {
-		result.Next = result.Items[0].ID
+	slices.Reverse(latest) // A page that is too large must lose its oldest messages.
+	page, err := serve.NewPage(latest, limit, func(oldest *message) string { return oldest.ID })
+	if err != nil {
+		return err
 	}
-	return serve.WriteJSON(w, 200, result)
+	slices.Reverse(page.Items)
+	return serve.WriteJSON(w, 200, page)
 }
 
 // stream sends the user's new rooms and messages as Server-Sent Events.

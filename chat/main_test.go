@@ -256,6 +256,81 @@ func TestManyRooms(t *testing.T) {
 	}
 }
 
+func TestLongMessagesContinueOnTheNextPage(t *testing.T) {
+	a := open(t, t.TempDir())
+	id := addRoom(t, a, "minji")
+	var want, got []string
+	for range 30 { // JSON needs six bytes for each "<".
+		posted := &message{Room: id, From: "minji", Text: strings.Repeat("<", maxTextBytes)}
+		want = append(want, publish(t, a, event{Message: posted}).Message.ID)
+	}
+	pages := readPages[message](t, a, "/rooms/"+id+"/messages", "before")
+	for _, page := range slices.Backward(pages) {
+		for _, m := range page {
+			got = append(got, m.ID)
+		}
+	}
+	if fitting := serve.MaxPageBytes / (6 * maxTextBytes); len(pages[0]) != fitting {
+		t.Errorf("the first page has %d messages, want %d", len(pages[0]), fitting)
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("the messages (-want +got):\n%s", diff)
+	}
+}
+
+func TestStrangersRoomsHideNoConversation(t *testing.T) {
+	for name, test := range map[string]struct {
+		strangers, rooms, textBytes int
+		wantAhead                   int // the strangers' rooms before minji's conversations
+		showsQuestion               bool
+	}{
+		"small rooms":                {1, 300, 1, 8, true},
+		"large rooms":                {1, 30, maxTextBytes, 1, true},
+		"many strangers":             {300, 300, 1, 100, false},
+		"many strangers' large ones": {30, 30, maxTextBytes, 5, false},
+	} {
+		a := open(t, t.TempDir())
+		create := func(owner, writer, text string) string {
+			created := &room{Owner: owner, Members: []string{"minji", "junho"}}
+			_, _, err := a.publish(event{Room: created})
+			must(t, err)
+			_, _, err = a.publish(event{Message: &message{Room: created.ID, From: writer, Text: text}})
+			must(t, err)
+			return created.ID
+		}
+		var conversations []string
+		for range 20 {
+			own, answered := create("minji", "junho", "hi"), create("junho", "minji", "hi")
+			conversations = append(conversations, own, answered)
+		}
+		slices.Reverse(conversations)
+		question := create("buyer", "buyer", "Is it still for sale?")
+		for i := range test.rooms {
+			stranger := fmt.Sprint("eve", i%test.strangers)
+			create(stranger, stranger, strings.Repeat("<", test.textBytes))
+		}
+
+		idsOf := func(rooms []room) (ids []string) {
+			for _, listed := range rooms {
+				ids = append(ids, listed.ID)
+			}
+			return ids
+		}
+		if test.showsQuestion {
+			conversations = slices.Insert(conversations, 0, question)
+		}
+		first := idsOf(call[page[room]](t, a, "GET /rooms?limit=200", "").Items)[test.wantAhead:]
+		if diff := cmp.Diff(conversations, first[:min(len(first), len(conversations))]); diff != "" {
+			t.Errorf("%s: the first page after %d rooms (-want +got):\n%s", name, test.wantAhead, diff)
+		}
+		all := idsOf(slices.Concat(readPages[room](t, a, "/rooms", "cursor")...))
+		distinct := slices.Compact(slices.Sorted(slices.Values(all)))
+		if want := len(a.roomsOf["minji"]); len(all) != want || len(distinct) != want {
+			t.Errorf("%s: the pages have %d rooms, %d distinct, want %d", name, len(all), len(distinct), want)
+		}
+	}
+}
+
 func TestStrangerLearnsNothing(t *testing.T) {
 	a := open(t, t.TempDir())
 	const group = `{"kind":"group","name":"secret","members":["secret"]}`
@@ -1127,6 +1202,11 @@ func readPages[T any](t *testing.T, a testAPI, path, cursorName string) (pages [
 	}
 	t.Fatalf("GET %s has no last page", path)
 	return nil
+}
+
+type page[T any] struct {
+	Items []T    `json:"items"`
+	Next  string `json:"next"`
 }
 
 // textOfSize returns a string with the given number of bytes, but fewer characters.

@@ -20,6 +20,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	_ "embed"
 	"encoding/base64"
 	"encoding/json"
@@ -34,6 +35,7 @@ import (
 	"os/signal"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -59,6 +61,7 @@ const (
 	maxQueryWords   = 32
 	defaultPageSize = 20
 	maxPageSize     = 100
+	minQuotaBytes   = 512       // for each listing, because even a short one needs memory
 	maxScanBytes    = 64 << 10  // to score one hit, for all terms together
 	maxPrice        = 1<<53 - 1 // JavaScript rounds larger integers
 )
@@ -71,13 +74,25 @@ func main() {
 
 // A document is a listing, as clients send and receive it.
 type document struct {
-	ID     string `json:"id"`
-	Title  string `json:"title"`
-	Body   string `json:"body,omitempty"`
-	Region string `json:"region"`
-	Price  *int64 `json:"price,omitempty"`
-	Seller string `json:"seller,omitempty"` // never stored; see sellerOf
+	ID      string `json:"id"`
+	Title   string `json:"title"`
+	Body    string `json:"body,omitempty"`
+	Region  string `json:"region"`
+	Price   *int64 `json:"price,omitempty"`
+	Seller  string `json:"seller,omitempty"`  // never stored; see sellerOf
+	Version string `json:"version,omitempty"` // never stored; see digest
 }
+
+// digest returns the version of a document as it is stored. A seller cannot find two documents with
+// the same one, so a client that names a version gets exactly what it has seen.
+func (d document) digest() string {
+	data, _ := json.Marshal(d) // Strings and integers cannot fail.
+	sum := sha256.Sum256(data)
+	return base64.RawURLEncoding.EncodeToString(sum[:18])
+}
+
+// size returns the bytes that a document takes from its seller's quota.
+func (d document) size() int { return max(minQuotaBytes, len(d.Title)+len(d.Body)) }
 
 // sellerOf returns the seller in an ID such as anna:k1, or "" if it has none.
 func sellerOf(id string) string {
@@ -274,8 +289,9 @@ type postings map[string][]*listing
 type index struct {
 	listings map[string]*listing // by ID
 	regions  map[string]postings
-	serial   int // of the newest listing
-	version  int // the number of changes
+	sizes    map[string]int // by seller: the sum for their listings
+	serial   int            // of the newest listing
+	version  int            // the number of changes
 
 	// These cover all regions, so that scores from different regions are comparable.
 	listingsWith map[string]int // by term
@@ -286,6 +302,7 @@ func newIndex() *index {
 	return &index{
 		listings:     map[string]*listing{},
 		regions:      map[string]postings{},
+		sizes:        map[string]int{},
 		listingsWith: map[string]int{},
 	}
 }
@@ -310,10 +327,12 @@ func (x *index) add(d document) {
 	title := searchable(d.Title)
 	text := title + "\n" + title + "\n" + searchable(d.Body) // A word in the title counts twice.
 	x.serial++
+	d.Version = d.digest()
 	d.Seller = sellerOf(d.ID)
 	l := &listing{document: d, text: text, length: len(strings.Fields(text)), serial: x.serial}
 	x.listings[l.ID] = l
 	x.totalLength += l.length
+	x.sizes[l.Seller] += l.size()
 
 	if x.regions[l.Region] == nil {
 		x.regions[l.Region] = postings{}
@@ -331,6 +350,7 @@ func (x *index) add(d document) {
 func (x *index) remove(l *listing) {
 	delete(x.listings, l.ID)
 	x.totalLength -= l.length
+	x.sizes[l.Seller] -= l.size()
 
 	region := x.regions[l.Region]
 	terms := termsOf(l.text, true)
@@ -456,6 +476,8 @@ func (x *index) score(l *listing, terms []string) float64 {
 	return score + exactWords*highestScore
 }
 
+var errUnknown = serve.Errorf(404, "unknown", "no such listing")
+
 type service struct {
 	serve.Access
 
@@ -464,11 +486,26 @@ type service struct {
 	journal *journal.Journal[change]
 }
 
-// commit stores a change. The journal calls index.apply, which makes it visible.
-func (s *service) commit(c change) error {
+// put stores a document. The journal calls index.apply, which makes it visible. It fails if the
+// client has edited another version than the current one, or if the seller's listings would grow
+// beyond the quota.
+func (s *service) put(d document, editedVersion string, quota int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.journal.Add(c)
+	old, growth := s.index.listings[d.ID], d.size()
+	if old != nil {
+		growth -= old.size()
+	}
+	switch {
+	case editedVersion != "" && old == nil:
+		return errUnknown
+	case editedVersion != "" && old.Version != editedVersion && old.Version != d.digest(): // or a retry
+		return serve.Errorf(409, "listing-changed", "the listing has changed; get it again")
+	case growth > 0 && s.index.sizes[sellerOf(d.ID)]+growth > quota:
+		return serve.Errorf(409, "quota-exceeded",
+			"a seller's listings can have %d bytes in all; delete some", quota)
+	}
+	return s.journal.Add(change{ID: d.ID, Document: &d})
 }
 
 // A cursor has each value by which a page's last hit is sorted. Clients get its JSON in base64.
@@ -505,35 +542,26 @@ func (x *index) parseCursor(text string, q query) (*hit, error) {
 	return &hit{&document{ID: c.ID}, c.Score, c.Serial}, nil
 }
 
-// find returns the page after a cursor, unless the client has left while it waited for the lock.
-// Otherwise one client could queue any number of searches by disconnecting after each.
+// find returns the hits after a cursor and the index's version, unless the client has left while it
+// waited for the lock. Otherwise one client could queue any number of searches by disconnecting.
 func (s *service) find(
 	ctx context.Context, q query, cursorText string, limit int,
-) (map[string]any, error) {
+) (hits []hit, version int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil {
-		return nil, serve.Errorf(499, "client-gone", "the client has closed the connection")
+		return nil, 0, serve.Errorf(499, "client-gone", "the client has closed the connection")
 	}
-
 	after, err := s.index.parseCursor(cursorText, q)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	hits := s.index.search(after, q, limit+1) // One more means another page.
-	if len(hits) <= limit {
-		return map[string]any{"items": hits}, nil
-	}
-	last := hits[limit-1]
-	c := cursor{q.checksum(), s.index.version, last.serial, last.Score, last.Document.ID}
-	data, err := json.Marshal(c)
-	next := base64.RawURLEncoding.EncodeToString(data)
-	return map[string]any{"items": hits[:limit], "next": next}, err
+	return s.index.search(after, q, limit), s.index.version, nil
 }
 
 func (s *service) routes() []serve.Route {
 	return []serve.Route{
-		{Pattern: "PUT /documents/{id}", Handle: s.withWriter(s.putDocument)},
+		{Pattern: "PUT /documents/{id}", Handle: s.withWriter(s.putDocument), Query: "quota"},
 		{Pattern: "GET /documents/{id}", Handle: s.WithUser(s.getDocument)},
 		{Pattern: "DELETE /documents/{id}", Handle: s.withWriter(s.deleteDocument)},
 		{Pattern: "GET /search", Handle: s.WithUser(s.search),
@@ -566,9 +594,14 @@ func (s *service) putDocument(w http.ResponseWriter, r *http.Request) error {
 	if err := d.validate(); err != nil {
 		return err
 	}
+	quota, err := strconv.Atoi(cmp.Or(r.URL.Query().Get("quota"), strconv.Itoa(math.MaxInt)))
+	if err != nil || quota < 0 {
+		return serve.Errorf(400, "query-invalid", "quota must be a number of bytes")
+	}
 
-	d.Seller = "" // index.add derives it from the ID.
-	if err := s.commit(change{ID: d.ID, Document: &d}); err != nil {
+	editedVersion := d.Version
+	d.Seller, d.Version = "", "" // index.add derives them.
+	if err := s.put(d, editedVersion, quota); err != nil {
 		return err
 	}
 	return serve.WriteJSON(w, 200, struct{}{})
@@ -579,7 +612,7 @@ func (s *service) getDocument(w http.ResponseWriter, r *http.Request, _ string) 
 	l := s.index.listings[r.PathValue("id")]
 	s.mu.Unlock()
 	if l == nil {
-		return serve.Errorf(404, "unknown", "no such listing")
+		return errUnknown
 	}
 	return serve.WriteJSON(w, 200, l.document)
 }
@@ -589,7 +622,9 @@ func (s *service) deleteDocument(w http.ResponseWriter, r *http.Request) error {
 	if err := checkText("id", id, 1, 128); err != nil {
 		return err
 	}
-	return serve.NoContent(w, s.commit(change{ID: id}))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return serve.NoContent(w, s.journal.Add(change{ID: id}))
 }
 
 func (s *service) search(w http.ResponseWriter, r *http.Request, _ string) error {
@@ -610,7 +645,14 @@ func (s *service) search(w http.ResponseWriter, r *http.Request, _ string) error
 	regions = slices.Compact(regions)
 
 	q := query{phrases, regions, r.FormValue("seller"), order}
-	page, err := s.find(r.Context(), q, r.FormValue("cursor"), limit)
+	hits, version, err := s.find(r.Context(), q, r.FormValue("cursor"), limit+1)
+	if err != nil {
+		return err
+	}
+	page, err := serve.NewPage(hits, limit, func(last hit) string {
+		data, _ := json.Marshal(cursor{q.checksum(), version, last.serial, last.Score, last.Document.ID})
+		return base64.RawURLEncoding.EncodeToString(data)
+	})
 	if err != nil {
 		return err
 	}

@@ -217,7 +217,7 @@ func TestSeller(t *testing.T) {
 	})
 	c, _ = start(t)
 	c.want("GET /documents/bo:1", "", 200, `"seller":"bo"`)
-	c.want("GET /documents/anna", "", 200, `"region":"r"}`)
+	c.want("GET /documents/anna", "", 200, `"region":"r","version"`)
 	c.want("GET /search?q=desk", "", 200, `"seller":"anna"`)
 	c.wantIDs("seller=anna", "anna:1 anna:2:x anna:3")
 	c.wantIDs("seller=anna&q=bike", "anna:1")
@@ -641,10 +641,16 @@ func TestPages(t *testing.T) {
 		changed := map[string]bool{}
 		for next, hasNext := "", true; hasNext && len(got) < 1000; {
 			limit := 1 + random.IntN(9)
-			page, err := s.find(t.Context(), q, next, limit)
-			must(t, err)
-			next, hasNext = page["next"].(string)
-			for _, h := range page["items"].([]hit) {
+			target := "/search?" + url.Values{
+				"q": test.phrases, "region": {strings.Join(test.regions, ",")}, "sort": {test.order},
+				"limit": {fmt.Sprint(limit)}, "cursor": {next},
+			}.Encode()
+			w := httptest.NewRecorder()
+			must(t, s.search(w, httptest.NewRequest("GET", target, nil), "kim"))
+			var page hitPage
+			must(t, json.Unmarshal(w.Body.Bytes(), &page))
+			next, hasNext = page.Next, page.Next != ""
+			for _, h := range page.Items {
 				got = append(got, h.Document.ID)
 			}
 			if test.hasWrites {
@@ -660,6 +666,88 @@ func TestPages(t *testing.T) {
 			t.Errorf("the pages of %v have %q, want %q", test, got, want)
 		}
 	}
+}
+
+type hitPage struct {
+	Items []hit
+	Next  string
+}
+
+func TestLongListingsContinueOnTheNextPage(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	long := toJSON(t, document{Title: "a", Region: "r", Body: strings.Repeat("<", 20_000)})
+	for i := range 6 { // JSON needs six bytes for each "<", so four fit.
+		c.want(fmt.Sprint("PUT /documents/", i), long, 200, "")
+	}
+	var first hitPage
+	must(t, json.Unmarshal(c.want("GET /search", "", 200, ""), &first))
+	c.wantIDs("", "0 1 2 3")
+	c.wantIDs("cursor="+first.Next, "4 5")
+}
+
+func TestEditNeedsTheCurrentVersion(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, stop := start(t)
+	const put = "PUT /documents/anna:1"
+	get := func() (d document) {
+		must(t, json.Unmarshal(c.want("GET /documents/anna:1", "", 200, ""), &d))
+		return d
+	}
+	c.want(put, `{"title":"bike","region":"r"}`, 200, "")
+	seen := map[string]bool{}
+	for _, edit := range []func(*document){
+		func(d *document) { d.Title = "bik" },
+		func(d *document) { d.Body = "e" },
+		func(d *document) { d.Region = "s" },
+		func(d *document) { d.Price = new(int64(5)) },
+	} {
+		edited, outdated := get(), get()
+		edit(&edited)
+		outdated.Body = "from another form"
+		c.want(put, toJSON(t, edited), 200, "")
+		c.want(put, toJSON(t, edited), 200, "") // a retry
+		c.want(put, toJSON(t, outdated), 409, "listing-changed")
+		seen[edited.Version] = true
+	}
+	last := get()
+	if len(seen) != 4 || seen[last.Version] || last.Body != "e" {
+		t.Errorf("the versions were %v before %+v, want a new one for each edit", seen, last)
+	}
+
+	stop()
+	c, _ = start(t)
+	c.want("GET /search", "", 200, last.Version)
+	c.want("DELETE /documents/anna:1", "", 204, "")
+	c.want(put, toJSON(t, last), 404, "unknown")
+}
+
+func TestQuota(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, stop := start(t)
+	put := func(target string, size, status int) {
+		t.Helper()
+		listing := document{Title: "a", Body: textOfSize(size - 1), Region: "r"}
+		c.want("PUT /documents/"+target, toJSON(t, listing), status, "")
+	}
+	put("anna:1?quota=2000", 1488, 200)
+	put("anna:2?quota=2000", minQuotaBytes+1, 409)
+	put("anna:2?quota=1999", 10, 409)
+	put("anna:2?quota=2000", 10, 200)
+	put("bo:1?quota=2000", 2000, 200)
+	put("anna:3", 5000, 200)
+	put("anna:4?quota=-1", 10, 400)
+
+	stop() // A seller who is above the quota keeps their listings, and can edit or shorten them.
+	c, _ = start(t)
+	c.wantIDs("seller=anna", "anna:1 anna:2 anna:3")
+	put("anna:3?quota=2000", 5001, 409)
+	put("anna:3?quota=2000", 5000, 200)
+	put("anna:3?quota=2000", 4000, 200)
+	c.want("DELETE /documents/anna:3", "", 204, "")
+	put("anna:4?quota=2000", 10, 409)
+	c.want("DELETE /documents/anna:1", "", 204, "")
+	put("anna:4?quota=2000", 1488, 200)
 }
 
 func TestCursors(t *testing.T) {

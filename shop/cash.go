@@ -5,10 +5,14 @@ package shop
 import (
 	"context"
 	"fmt"
+	"path/filepath"
+
+	"dongne/internal/journal"
 )
 
 // openCash returns the asset account from which deposits come. Its name shows whether the ledger's
-// money is real, so openCash fails if the ledger has the other one.
+// money is real, so openCash fails if the ledger has the other one. A demo starts only on its own
+// ledger or on an empty one, because any other can have real money under any name.
 func (s *shop) openCash(ctx context.Context, isDemo bool) (id string, err error) {
 	own, other, otherFlag := "shop-cash", "play-money", "-demo"
 	if isDemo {
@@ -27,6 +31,10 @@ func (s *shop) openCash(ctx context.Context, isDemo bool) (id string, err error)
 	}
 	if err != nil || hasOwn {
 		return id, err
+	}
+	if isDemo && journal.FileSize(filepath.Join(s.gateway.DataDir, "pay", "journal")) > 0 {
+		return "", fmt.Errorf("the ledger in %s is not a demo's, and play money must not become "+
+			"real; choose another DATA_DIR", s.gateway.DataDir)
 	}
 	body := fmt.Sprintf(`{"id":%q,"currency":%q,"kind":"asset"}`, id, currency)
 	return id, s.callAs(ctx, s.admin, "pay", "POST /accounts", own, body, nil)

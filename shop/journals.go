@@ -1,8 +1,9 @@
-// This file gives each feature of the shop a journal.
+// This file gives each feature of the shop a journal, and notices a journal that is lost.
 
 package shop
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -57,4 +58,28 @@ func CheckJournals(g *gateway.Gateway) error {
 	return fmt.Errorf("the journal %q is empty, and no feature opens %q, which has records; if you "+
 		"have renamed it, use the old name, or else see Remove a feature in docs/add-a-feature.md",
 		empty, unused)
+}
+
+// CheckData fails if the users or the wallets are lost, which a new backup would not show. If auth
+// started empty, a stranger could sign up as anna, and get her wallet. Call it before the services
+// start. If you replace auth or pay with a service that has no journal, remove it from this check.
+func CheckData(dataDir string) error {
+	pathOf := func(name string) string { return filepath.Join(dataDir, name, "journal") }
+	var needed []string
+	if journal.FileSize(pathOf("pay"))+journal.FileSize(pathOf("chat")) > 0 {
+		needed = append(needed, "auth")
+	}
+	if _, err := os.Stat(pathOf("shop")); err == nil { // Add creates it after the cash account.
+		needed = append(needed, "pay")
+	}
+	for _, name := range needed {
+		const maxFirstRecordBytes = 64 << 10
+		end, err := journal.Read(pathOf(name), maxFirstRecordBytes, func(any) {})
+		if end == 0 {
+			const format = "%s has no intact first record, but the other journals depend on it; " +
+				"see Recover in docs/backup.md"
+			return errors.Join(fmt.Errorf(format, pathOf(name)), err)
+		}
+	}
+	return nil
 }

@@ -52,3 +52,32 @@ func TestRenamedJournalStopsTheStart(t *testing.T) {
 		}
 	}
 }
+
+func TestLostUsersOrWalletsStopTheStart(t *testing.T) {
+	for _, test := range []struct{ intact, lost string }{
+		{"pay shop", "auth"}, {"pay", "auth"}, {"chat", "auth"}, {"auth shop", "pay"},
+	} {
+		for _, content := range []string{"missing", "", "\x00\x00\x00", "00000000 {}\n"} {
+			dataDir := t.TempDir()
+			lost := filepath.Join(dataDir, test.lost, "journal")
+			if content != "missing" {
+				must(t, journal.CreateFile(lost, []byte(content)))
+			}
+			if test.lost == "auth" { // A killed first start can leave this.
+				must(t, CheckData(dataDir))
+			}
+
+			for name := range strings.FieldsSeq(test.intact) {
+				record := journal.Line([]byte("{}"))
+				if name == "shop" {
+					record = nil // It has deposits, but no sales.
+				}
+				must(t, journal.CreateFile(filepath.Join(dataDir, name, "journal"), record))
+			}
+			wantError(t, CheckData(dataDir), lost+" has no intact first record")
+			os.Remove(lost)
+			must(t, journal.CreateFile(lost, journal.Line([]byte("{}"))))
+			must(t, CheckData(dataDir))
+		}
+	}
+}

@@ -43,6 +43,9 @@ paths:
         A sold listing's key gets 409 `listing-sold`. An invalid listing gets 400 `request-invalid`,
         `document-invalid` or `region-unknown`, whose detail names the field. The request has at most
         32 KiB. Text must have no control characters, except for line breaks and tabs in `body`.
+
+        A seller's titles and descriptions can have 1 MiB in all, and each listing counts as at least 512
+        bytes. Beyond that, a new or longer listing gets 409 `quota-exceeded`.
       requestBody:
         required: true
         content:
@@ -91,13 +94,15 @@ paths:
       operationId: buyListing
       summary: Buy a listing
       description: |
-        Pays the seller from your wallet, and removes the listing. These errors move no money:
+        Pays the seller from your wallet, and removes the listing. Always send the `version` that the buyer
+        saw, or the seller could change the description first. These errors move no money:
 
         - 400 `request-invalid`: the body does not match the schema.
         - 404 `unknown`: the listing is deleted or never existed.
         - 409 `listing-sold`: it was sold to another buyer, or at another price.
         - 409 `price-changed`: the listing has another price.
         - 409 `title-changed`: you sent a title, and the listing has another one.
+        - 409 `listing-changed`: the listing has another version.
         - 409 `not-for-sale`: it is your own, its price is missing or 0, or its seller is banned.
         - 409 `insufficient-funds` or `balance-overflow`: it stays for sale, and you can try again.
         - 503 `switched-off`: pay or search is switched off, so no new sale starts.
@@ -114,7 +119,8 @@ paths:
               properties:
                 listing: {type: string, description: "The listing's ID, such as anna:k1."}
                 price: {type: integer, format: int64, minimum: 1, description: The price that the buyer saw.}
-                title: {type: string, description: The title that the buyer saw.}
+                version: {type: string, description: The listing's version that the buyer saw.}
+                title: {type: string, description: The title that the buyer saw. The version covers it.}
       responses:
         "204": {description: "You have bought the listing, now or earlier."}
         default: {$ref: "#/components/responses/Problem"}
@@ -166,3 +172,8 @@ components:
           description: In KRW. Without a price above 0, no one can buy the listing.
         id: {type: string, description: "If you send it, it must be `LOGIN:KEY`."}
         seller: {type: string, description: "If you send it, it must be your login."}
+        version:
+          type: string
+          description: |
+            For an edit, the `version` that the seller saw. If the listing has changed since then, the response
+            is 409 `listing-changed`, and if it is deleted, 404 `unknown`.

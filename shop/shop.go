@@ -1,6 +1,6 @@
 // Package shop is the product, so change it and the files in page to make the shop your own.
 //
-// The invariant is that a listing is sold once, at the price that the buyer saw. No transaction
+// The invariant is that a listing is sold once, exactly as the buyer saw it. No transaction
 // spans search and pay, so one lock covers all changes of listings, and a sale has four steps:
 //
 //  1. journal  anna:k1 is being sold to bo, who is to pay 30000 with the new idempotency key K
@@ -9,7 +9,7 @@
 //  4. journal  anna:k1 is sold
 //
 // If pay rejects the transfer, the sale is canceled. After a crash or any other failure, it stays
-// open, and steps 2 to 4 are repeated at the next start, or before anyone else gets the listing.
+// open, and steps 2 to 4 are repeated every few seconds, and before anyone else gets the listing.
 // K makes that safe. Users cannot interfere, because they never see K, and cannot write to search.
 //
 // Start reading at sell and finishSale, and add your own routes to userRoutes.
@@ -37,8 +37,9 @@ import (
 
 const (
 	maxBodyBytes = 4 << 10
-	maxSales     = 200   // in the response to GET /shop/sales
-	currency     = "KRW" // also in page/money.js
+	sellerQuota  = "1048576" // bytes of one user's listings; search needs up to 100 times that memory
+	maxSales     = 200       // in the response to GET /shop/sales
+	currency     = "KRW"     // also in page/money.js
 	transferJSON = `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"` + currency + `"}}`
 
 	saleOpen     = "open"
@@ -60,9 +61,10 @@ type sale struct {
 	Rejection              serve.Problem `json:",omitzero"` // why pay canceled it
 
 	// Sales that an older version stored lack these.
-	Title     string     `json:",omitzero"`
-	Time      time.Time  `json:",omitzero"`
-	Transfers []transfer `json:",omitzero"`
+	Title     string          `json:",omitzero"`
+	Time      time.Time       `json:",omitzero"`
+	Transfers []transfer      `json:",omitzero"`
+	Document  json.RawMessage `json:",omitzero"` // the entire listing, as the buyer saw it
 }
 
 // A transfer is one payment of a sale. Two transfers from the same user need different keys.
@@ -155,7 +157,10 @@ func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string
 	if err := s.gateway.CheckOn("search"); err != nil {
 		return err
 	}
-	route := r.Method + " /documents/" + id
+	route := "DELETE /documents/" + id
+	if r.Method == "PUT" {
+		route = "PUT /documents/" + id + "?quota=" + sellerQuota
+	}
 	return serve.NoContent(w, s.callAs(ctx, s.admin, "search", route, "", string(body), nil))
 }
 
@@ -193,17 +198,20 @@ func (s *shop) checkRegion(ctx context.Context, id string) error {
 	return err
 }
 
+// A purchaseOrder has what the buyer saw. The version covers the entire listing.
+type purchaseOrder struct {
+	Listing        string
+	Price          int64
+	Title, Version *string // nil for any
+}
+
 func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string) error {
-	var order struct {
-		Listing string
-		Price   int64
-		Title   *string
-	}
+	var order purchaseOrder
 	body, err := readBody(w, r)
 	if err != nil {
 		return err
 	}
-	const advice = `; send a body like {"listing":"anna:k1","price":30000}`
+	const advice = `; send a body like {"listing":"anna:k1","price":30000,"version":"VERSION"}`
 	err = serve.DecodeStrictly(body, &order)
 	switch {
 	case err != nil:
@@ -213,7 +221,7 @@ func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string)
 	case order.Price < 1:
 		return invalidRequest("the price must be at least 1, but is %d"+advice, order.Price)
 	}
-	return serve.NoContent(w, s.sell(r.Context(), order.Listing, user, order.Price, order.Title))
+	return serve.NoContent(w, s.sell(r.Context(), user, order))
 }
 
 // getSales responds with the user's latest sales and purchases. Unlike a chat message or a higher
@@ -243,9 +251,9 @@ func (s *shop) postBorders(w http.ResponseWriter, r *http.Request, user string) 
 	return s.gateway.Forward(w, r, "geo", user)
 }
 
-// sell returns nil if the buyer has bought the listing at this price, now or earlier. The title is
-// the one that the buyer saw, or nil for any title.
-func (s *shop) sell(ctx context.Context, id, buyer string, price int64, title *string) error {
+// sell returns nil if the buyer has bought the listing at this price, now or earlier.
+func (s *shop) sell(ctx context.Context, buyer string, seen purchaseOrder) error {
+	id, price := seen.Listing, seen.Price
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.finishSale(ctx, id); err != nil {
@@ -263,11 +271,15 @@ func (s *shop) sell(ctx context.Context, id, buyer string, price int64, title *s
 	}
 
 	seller, _, _ := strings.Cut(id, ":")
-	var listing struct {
-		Title string
-		Price int64
+	var document json.RawMessage
+	if err := s.callAs(ctx, buyer, "search", "GET /documents/"+id, "", "", &document); err != nil {
+		return err
 	}
-	err := s.callAs(ctx, buyer, "search", "GET /documents/"+id, "", "", &listing)
+	var listing struct {
+		Title, Version string
+		Price          int64
+	}
+	err := json.Unmarshal(document, &listing)
 	switch {
 	case err != nil:
 		return err
@@ -276,8 +288,10 @@ func (s *shop) sell(ctx context.Context, id, buyer string, price int64, title *s
 			"you cannot buy your own listing, or one without a price")
 	case listing.Price != price:
 		return serve.Errorf(409, "price-changed", "the price is now %d", listing.Price)
-	case title != nil && *title != listing.Title:
+	case seen.Title != nil && *seen.Title != listing.Title:
 		return serve.Errorf(409, "title-changed", "the title has changed; look at the listing again")
+	case seen.Version != nil && *seen.Version != listing.Version:
+		return serve.Errorf(409, "listing-changed", "the listing has changed; look at it again")
 	}
 	for _, user := range []string{buyer, seller} {
 		if err := s.openWallet(ctx, user); err != nil {
@@ -289,7 +303,7 @@ func (s *shop) sell(ctx context.Context, id, buyer string, price int64, title *s
 	}
 
 	opened := sale{Listing: id, Seller: seller, Buyer: buyer, Price: price, Key: rand.Text(),
-		Title: listing.Title, Time: time.Now().UTC()}
+		Title: listing.Title, Time: time.Now().UTC(), Document: document}
 	if err := s.store(opened, saleOpen); err != nil {
 		return err
 	}
@@ -334,6 +348,17 @@ func (s *shop) finishSale(ctx context.Context, id string) error {
 		return err
 	}
 	return s.store(open, saleSold)
+}
+
+// finishOpenSales continues each sale that a failure has interrupted.
+func (s *shop) finishOpenSales() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id := range s.sales {
+		if err := s.finishSale(context.Background(), id); err != nil {
+			s.log.Error("a sale is still open", "listing", id, "error", err)
+		}
+	}
 }
 
 // transfer moves money between two users' wallets. It acts as the payer, because each user has
@@ -415,11 +440,8 @@ func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 	if err != nil {
 		return err
 	}
-	for id := range s.sales {
-		if err := s.finishSale(ctx, id); err != nil {
-			s.log.Error("a sale is still open", "listing", id, "error", err)
-		}
-	}
+	s.finishOpenSales()
+	g.Repeat(s.finishOpenSales)
 	s.log.Info("the shop is open", "cash_account", cash)
 
 	// Add routes that need no login here, such as a front end's files.
@@ -443,6 +465,9 @@ func (s *shop) store(record sale, state string) error {
 
 // apply adds a record of the journal to the state in memory.
 func (s *shop) apply(record sale) {
+	if record.State != saleOpen {
+		record.Document = nil // Only the journal keeps it, to save memory.
+	}
 	s.sales[record.Listing] = record
 	if record.State == saleSold {
 		r := receipt{

@@ -32,7 +32,11 @@ func TestSystem(t *testing.T) {
 	step := func(name string, test func(client)) {
 		t.Run(name, func(t *testing.T) { test(start(t, s)) })
 	}
-	takeAccountIDs(t, s.dataDir)
+	addAccount(t, s.dataDir, 0, "play-money", "liability")
+	addAccount(t, s.dataDir, 1, "shop-cash", "liability")
+	wantNoStart(t, s) // The ledger is not a demo's.
+	// A user has the IDs of both cash accounts. That must not hide a demo from a start with -shop.
+	addAccount(t, s.dataDir, 2, "play-money-2", "asset")
 	step("samples", testSamples)
 	step("samples again", testSamplesAfterRestart)
 	step("demo", testDemo)
@@ -51,6 +55,8 @@ func TestSystem(t *testing.T) {
 	step("switches after a restart", testSwitchesAfterRestart)
 	step("request ID", testRequestID)
 	step("rooms", testRooms)
+	step("changed listing", testChangedListing)
+	step("interrupted sale", testSaleFinishesByItself)
 	step("new borders", testNewBorders)
 	s.admin = "cy"
 	step("new admin", testNewAdmin)
@@ -315,7 +321,7 @@ func testSwitchesAfterRestart(c client) {
 	admin, seller := c.logIn("admin"), c.logIn("hana")
 	c.want("GET /health", "", 200, `"switched_off":["chat","geo","logs","pay","search"]`)
 	seller.want("GET /chat/rooms", "", 503, "switched-off")
-	seller.want("GET /shop/sales", "", 200, `[{"listing":"hana:restart"`)
+	seller.want("GET /shop/sales", "", 200, `{"listing":"hana:restart"`)
 	admin.setSwitches("on", "chat", "geo", "logs", "pay", "search")
 	admin.wantBalance("hana", 2*sellerGets)
 	admin.want("GET /logs/search?q=path:/admin/routes/search/switch", "", 200, `"user":"admin"`)
@@ -330,6 +336,49 @@ func testRequestID(c client) {
 			c.Errorf("the purchase's %s has the ID %q, want order-7", route, id)
 		}
 	}
+}
+
+func testChangedListing(c client) {
+	seller, buyer := c.logIn("hana"), c.logIn("bo")
+	const listing = `{"title":"phone","body":%q,"region":"r","price":1000,"version":%q}`
+	const purchase = `{"listing":"hana:phone","price":1000,"version":%q}`
+	put := func(body, version string, status int) (current string) {
+		seller.want("PUT /shop/listings/phone", fmt.Sprintf(listing, body, version), status, "")
+		var stored struct{ Version string }
+		must(c.T, json.Unmarshal([]byte(buyer.want("GET /search/documents/hana:phone", "", 200, "")), &stored))
+		return stored.Version
+	}
+	seen := put("Like new.", "", 204)
+	current := put("Only the empty box.", seen, 204)
+	put("From an outdated form.", seen, 409)
+	buyer.want("POST /shop/purchases", fmt.Sprintf(purchase, seen), 409, "listing-changed")
+	buyer.want("POST /shop/purchases", fmt.Sprintf(purchase, ""), 409, "listing-changed")
+	for range 2 {
+		buyer.want("POST /shop/purchases", fmt.Sprintf(purchase, current), 204, "")
+	}
+	sales := readSales(c.T, c.g.DataDir)
+	sold := sales[len(sales)-1]
+	if sold.State != saleSold || !strings.Contains(string(sold.Document), "Only the empty box.") {
+		c.Errorf("the last sale is %s with %s, want the sold listing", sold.State, sold.Document)
+	}
+}
+
+// No one touches the listing again, and the shop is not restarted.
+func testSaleFinishesByItself(c client) {
+	seller, buyer := c.logIn("hana"), c.logIn("bo")
+	seller.want("PUT /shop/listings/forgotten", bike, 204, "")
+	c.setFault(&fault{route: "DELETE /documents"})
+	buyer.buy("hana:forgotten", 1000, 502, "service-down")
+	c.setFault(nil)
+	deadline := time.After(2 * time.Minute)
+	for !strings.Contains(seller.want("GET /shop/sales", "", 200, ""), "hana:forgotten") {
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-deadline:
+			c.Fatal("the paid sale is still open")
+		}
+	}
+	buyer.want("GET /search/documents/hana:forgotten", "", 404, "")
 }
 
 const uploadBorders = "POST /geo/datasets?id=id&name=name"
@@ -359,14 +408,11 @@ func testNewBorders(c client) {
 	admin.want(uploadBorders+"&keep=none", borders, 204, "")
 }
 
-// takeAccountIDs gives a user the IDs of both cash accounts. That must neither stop the demo, nor
-// hide it from a later start with -shop.
-func takeAccountIDs(t *testing.T, dataDir string) {
-	for slot, id := range []string{"play-money", "shop-cash"} {
-		const format = `{"slot":%d,"account":{"id":%q,"kind":"liability","owner":"anna"}}`
-		line := journal.Line(fmt.Appendf(nil, format, slot, id))
-		must(t, journal.CreateFile(filepath.Join(dataDir, "pay", "journal"), line))
-	}
+// addAccount appends an account to the ledger of a system that is not running.
+func addAccount(t *testing.T, dataDir string, slot int, id, kind string) {
+	const format = `{"slot":%d,"account":{"id":%q,"kind":%q,"currency":"KRW","owner":"anna"}}`
+	line := journal.Line(fmt.Appendf(nil, format, slot, id, kind))
+	must(t, journal.CreateFile(filepath.Join(dataDir, "pay", "journal"), line))
 }
 
 func testDemo(c client) {
@@ -510,7 +556,7 @@ func TestNoServiceIsCalledAfterAFailedWrite(t *testing.T) {
 		fmt.Fprint(w, bike)
 	})
 	must(t, os.Remove(salesPath(s.gateway.DataDir)))
-	wantError(t, s.sell(t.Context(), "anna:1", "bo", 1000, nil), "changed while in use")
+	wantError(t, s.sell(t.Context(), "bo", purchaseOrder{Listing: "anna:1", Price: 1000}), "changed while in use")
 	if slices.Contains(calls, "POST /transfers") {
 		t.Errorf("the shop sent %q, want no transfer", calls)
 	}
@@ -535,7 +581,8 @@ func TestOldSalesStaySold(t *testing.T) {
 	must(t, journal.CreateFile(salesPath(dataDir), lines))
 	s := openShop(t, dataDir, nil)
 	for n := range total {
-		if err := s.sell(t.Context(), fmt.Sprint("a:", n), "c", 5, nil); !hasCode(err, "listing-sold") {
+		err := s.sell(t.Context(), "c", purchaseOrder{Listing: fmt.Sprint("a:", n), Price: 5})
+		if !hasCode(err, "listing-sold") {
 			t.Fatalf("a second purchase of a:%d = %v, want listing-sold", n, err)
 		}
 	}

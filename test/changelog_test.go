@@ -22,7 +22,7 @@ func TestStoredDirectoriesAreRenamed(t *testing.T) {
 		step := ownedModule{t, moduleDir}.find("CHANGELOG.md", "(?s)```sh\n(for name in .*?)```")
 		owner := Process{Binary: shell, Dir: dir}
 		start := func(name string, args ...string) *Process {
-			p := &Process{Binary: program(t, name), Args: args, Dir: dir}
+			p := &Process{Binary: program(t, name), Args: args, Dir: dir, Env: openShop}
 			p.Start(t)
 			return p
 		}

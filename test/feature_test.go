@@ -37,6 +37,7 @@ func (m ownedModule) startWithBackup() *Process {
 		Binary: m.dir + "/bin/app/dongne", Args: []string{"-shop"}, Dir: m.dir,
 		Env: []string{"PORT=0", "DATA_DIR=data/live", "BACKUP=backup", "ADMIN_PASSWORD=" + authPassword},
 	}
+	p.Env = append(p.Env, openShop...)
 	p.Start(m.t)
 	return p
 }
@@ -102,7 +103,7 @@ func TestShopOwnFileMovesUnderTheBackup(t *testing.T) {
 	m := newOwnedModule(t)
 	m.addFavorites()
 	m.useStoredShop(release0130)
-	m.run("mv data/live/favorites/journal data/live/shop/favorites && rm -r data/live/favorites backup", 0, "")
+	m.run("mv data/live/favorites/journal data/live/shop/favorites && rm -r data/live/favorites data/live/backup-id backup", 0, "")
 
 	move := regexp.MustCompile("mkdir data/live/favorites[^`]*").FindString(readSource(t, "docs/upgrade.md"))
 	m.run(move, 0, "")
@@ -196,6 +197,6 @@ func TestShopFeatureSurvivesMistakes(t *testing.T) {
 	// This is the manual's way to rename the journal.
 	p.End(t)
 	m.edit("shop/shop.go", sourceEdit{`"favorites"`, `"likes"`})
-	m.do("mv data/live/favorites/journal data/live/likes/ && rm -r data/live/favorites && mv backup old")
+	m.do("mv data/live/favorites/journal data/live/likes/ && rm -r data/live/favorites data/live/backup-id && mv backup old")
 	wantFavorites(t, m.startWithBackup(), "anna", `["bo:1"]`)
 }

@@ -93,9 +93,13 @@ func startService(t *testing.T, name string, env ...string) *Process {
 	return p
 }
 
+// openShop has the settings with which any test's client can sign up under -shop.
+var openShop = []string{"TRUSTED_PROXIES=none", "SIGNUP=open"}
+
 // newGateway returns a gateway that has not started. Without a PATH, it cannot build its services.
 func newGateway(t *testing.T, env ...string) *Process {
-	return &Process{Binary: program(t, "dongne"), Dir: t.TempDir(), Env: append(env, "PATH=")}
+	env = slices.Concat(openShop, env, []string{"PATH="})
+	return &Process{Binary: program(t, "dongne"), Dir: t.TempDir(), Env: env}
 }
 
 func startShop(t *testing.T, env ...string) *Process {

@@ -19,7 +19,7 @@ func TestAnotherProgramsDataIsRejected(t *testing.T) {
 	before := shell.MustRun(t, "-c", list)
 
 	wantRejection := func(name, dir string, args ...string) {
-		p := Process{Binary: program(t, name), Dir: m.dir, Env: []string{"DATA_DIR=" + dir}}
+		p := Process{Binary: program(t, name), Dir: m.dir, Env: append(openShop, "DATA_DIR="+dir)}
 		wantExit(t, p.Run(t, args...), "has another program's file")
 	}
 	for _, service := range services {

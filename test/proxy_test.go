@@ -123,6 +123,22 @@ func TestProxyThrottlesWith429(t *testing.T) {
 	reply.Want(429)
 }
 
+func TestWrongPasswordsBlockOnlyTheirClientOfTheProxy(t *testing.T) {
+	forEachProxy(t, func(t *testing.T, proxy string) {
+		auth := startService(t, "auth", "TRUSTED_PROXIES=127.0.0.1")
+		c := startProxy(t, proxy, auth, auth, auth)
+		logInAtProxy(c)
+		for i := range 10 {
+			forged := fmt.Sprint("192.0.2.", i)
+			c.Post("/auth/login", authCredentials("anna", "wrong"), "X-Forwarded-For", forged).Want(401)
+		}
+		c.Post("/auth/login", authCredentials("anna", authPassword)).WantProblem(429, "throttled")
+		if got := logInVia(c.URL+"/auth/login", "127.0.0.2", "", "anna"); got != 200 {
+			t.Errorf("a login from another address = %d, want 200", got)
+		}
+	})
+}
+
 func forEachProxy(t *testing.T, test func(t *testing.T, proxy string)) {
 	for _, proxy := range []string{"nginx", "caddy"} {
 		t.Run(proxy, func(t *testing.T) { test(t, proxy) })

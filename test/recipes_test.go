@@ -82,7 +82,7 @@ func TestOwnShopGetsLaterFixes(t *testing.T) {
 
 	own.do("go -C test/checks vet ./tidy; go test ./...; go build -o bin/app/ ./...")
 	shop := &Process{Binary: own.dir + "/bin/app/bazaar", Args: []string{"-shop"}, Dir: own.dir}
-	shop.Env = []string{"PATH=", "ADMIN_PASSWORD=" + authPassword}
+	shop.Env = append(openShop, "PATH=", "ADMIN_PASSWORD="+authPassword)
 	shop.Start(t)
 	c := shop.Client(t)
 	sellBike(c, "bike")
@@ -142,7 +142,7 @@ func TestDockerfile(t *testing.T) {
 			p := &Process{
 				Binary: image + m.find("Dockerfile", `ENTRYPOINT \["(.*)"`),
 				Args:   []string{m.find("Dockerfile", `CMD \["(.*)"`)},
-				Env:    []string{"PATH=", "DATA_DIR=data"},
+				Env:    []string{"PATH=", "DATA_DIR=data", "TRUSTED_PROXIES=172.17.0.1"},
 				Dir:    image,
 			}
 			p.Start(t)

@@ -63,9 +63,8 @@ func (s *deployedShop) try(script string) Result {
 	s.t.Helper()
 	s.commands++
 	const date = "date() { if [ $1 = -I ]; then echo today; else echo %d; fi; }\n"
-	const ssh = `ssh() { shift; (cd remote && "$@"); }` + "\n"
 	shell := Process{Binary: s.shell, Dir: s.gateway.Dir}
-	return shell.Run(s.t, "-c", fmt.Sprintf(date, s.commands)+ssh+script)
+	return shell.Run(s.t, "-c", fmt.Sprintf(date, s.commands)+script)
 }
 
 // run is like try, but stops the test if the script fails or prints an error.
@@ -111,13 +110,18 @@ func (s *deployedShop) wantNoStart(pattern string) {
 	}
 }
 
-func (s *deployedShop) sendCopy() { s.run(s.block("rsync --append")) }
+func (s *deployedShop) sendCopy() { s.run(s.block("--append-verify")) }
 
-// drill returns the directory that it has restored, and the printed moment.
-func (s *deployedShop) drill() (dir, moment string) {
-	printed := strings.Fields(s.run(s.block("data/drill-")))
-	return printed[1], strings.TrimSuffix(printed[5], ",")
+// copyName returns the name of the backup's copy on the other machine.
+func (s *deployedShop) copyName() string { return "shop-today-" + s.read(liveBackup)[:8] }
+
+// restoreCopy follows the third step of Lost server.
+func (s *deployedShop) restoreCopy(name string) {
+	s.run(strings.Replace(s.block("other-machine:COPY"), "COPY", name, 1))
 }
+
+// drill returns the directory that it has restored.
+func (s *deployedShop) drill() string { return strings.Fields(s.run(s.block("data/drill-")))[1] }
 
 // restore follows the page's three steps with a file. The owner skips an mv if its source is lost.
 func (s *deployedShop) restore(file string) {
@@ -126,8 +130,11 @@ func (s *deployedShop) restore(file string) {
 	if got := s.try(step); got.Code != 0 || !strings.HasPrefix(got.Stdout, "Restored data/live") {
 		s.t.Fatalf("%s = %+v, want success", step, got)
 	}
+	s.beginNewBackup()
+}
+
+func (s *deployedShop) beginNewBackup() {
 	s.try(s.block("mv /mnt/backup"))
-	s.try(s.block("ssh other-machine mv"))
 	s.gateway.Start(s.t)
 }
 

@@ -29,28 +29,44 @@ func TestShopRecovery(t *testing.T) {
 		},
 		"lost disk": func(s *deployedShop) {
 			s.sendCopy()
+			name := s.copyName()
 			s.run("rm -r data disk && mkdir data disk")
 			s.gateway.Start(s.t) // A new, empty shop must not overwrite the copy.
 			s.gateway.End(s.t)
 			s.sendCopy()
 			s.run("rm -r data")
-			s.drill()
-			s.restore("data/copy.backup")
+			s.restoreCopy(name)
+			s.beginNewBackup()
 		},
 		"lost server": func(s *deployedShop) {
 			s.sendCopy()
+			name := s.copyName()
 			s.run("rm -r data disk && mkdir disk")
-			s.run(strings.Replace(s.block("shop-DATE"), "DATE", "today", 1))
-			s.run(s.block("ssh other-machine mv"))
+			s.restoreCopy(name)
 			s.gateway.Start(s.t)
 			s.sendCopy()
-			s.run("cmp disk/shop remote/shop-today")
+			s.run("cmp disk/shop remote/" + s.copyName())
+		},
+		"lost backup": func(s *deployedShop) {
+			s.run("rm " + liveBackup)
+			s.wantNoStart("missing or empty")
+			s.beginNewBackup()
+		},
+		"lost users, and a new backup": func(s *deployedShop) {
+			s.sendCopy()
+			name := s.copyName()
+			s.run(": >data/live/auth/journal\n" + s.block("mv /mnt/backup"))
+			s.wantNoStart("auth/journal has no intact first record")
+			s.run("rm data/live/auth/journal")
+			s.wantNoStart("no data of this program")
+			s.run("rm -r data/live")
+			s.restoreCopy(name)
+			s.gateway.Start(s.t)
 		},
 		"damaged backup": func(s *deployedShop) {
 			s.zeroSector(liveBackup, 2048)
-			s.wantNoStart("the journals are complete, so rename it")
-			s.run(s.block("mv /mnt/backup"))
-			s.gateway.Start(s.t)
+			s.wantNoStart("the journals are complete, so begin a new one")
+			s.beginNewBackup()
 		},
 		"damaged logs": func(s *deployedShop) {
 			s.zeroSector(strings.TrimSpace(s.run("ls data/live/logs/*.journal")), 0)
@@ -64,8 +80,7 @@ func TestShopRecovery(t *testing.T) {
 			s.run(s.block("cp -RpL data/live"))
 			s.run("rm -r data/live && cp -Rp data/copy-* data/live && rm -r data/copy-*")
 			s.wantNoStart("belongs to another DATA_DIR") // A trial on the copy would get this too.
-			s.run(s.block("mv /mnt/backup"))
-			s.gateway.Start(s.t)
+			s.beginNewBackup()
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -92,6 +107,7 @@ func TestShopCopyFollowsLinks(t *testing.T) {
 	s.run(`mv larger/pay third && ln -s "$PWD/third" larger/pay`)
 	s.run(s.block("cp -RpL data/live"))
 	s.run("test -f data/live/backup-id && test ! -e data/copy-*/backup-id")
+	s.run(`test -f data/live/auth/signing-key && test -z "$(find data/copy-* -name '*-key')"`)
 	s.run("cmp data/copy-*/pay/journal third/journal && test ! data/copy-*/pay/journal -ef third/journal")
 	s.gateway.Start(t)
 	s.check()
@@ -113,7 +129,7 @@ func TestShopLinesArePutBackFromAStaleBackup(t *testing.T) {
 	s.zeroSector(liveLedger, 512)
 	s.wantNoStart(`pay/journal is damaged in line 2\.\nA restore would lose.* \d+ in data/live/pay/journal`)
 	s.sendCopy()
-	dir, _ := s.drill()
+	dir := s.drill()
 	damaged := strings.SplitAfter(s.read(liveLedger), "\n")
 	copied := strings.SplitAfter(s.read(dir+"/pay/journal"), "\n")
 	next := 1
@@ -155,7 +171,7 @@ func TestShopGapInTheMiddleIsNotPutBack(t *testing.T) {
 	s.wantNoStart("A restore would lose")
 
 	s.sendCopy()
-	dir, _ := s.drill()
+	dir := s.drill()
 	repaired := s.read(dir+"/auth/journal") + string(damaged[gapEnd:])
 	const rule = "**After you put back lines, the file must be exactly as long as the damaged one.**"
 	if len(repaired) == len(damaged) || !strings.Contains(readSource(t, "docs/backup.md"), rule) {
@@ -183,7 +199,7 @@ func TestShopLostEndIsNotPutBack(t *testing.T) {
 	s.wantNoStart("A restore would lose")
 
 	s.sendCopy()
-	if dir, _ := s.drill(); len(s.read(dir+"/pay/journal")) == len(damaged) {
+	if dir := s.drill(); len(s.read(dir+"/pay/journal")) == len(damaged) {
 		t.Fatal("the repaired journal has the damaged one's length, so the page would keep it")
 	}
 	s.restore(liveBackup)
@@ -213,13 +229,13 @@ func TestShopReadErrorKeepsTheCopy(t *testing.T) {
 	s := deployShop(t)
 	s.gateway.End(t)
 	s.sendCopy()
-	before := s.read("remote/shop-today")
+	before := s.read("remote/" + s.copyName())
 	s.gateway.Start(t)
 	s.gateway.End(t)
-	s.write("cron", strings.Replace(s.block("rsync --append"), "$(date -I)", "today", 1))
+	s.write("cron", strings.Replace(s.block("--append-verify"), "$(date -I)", "today", 1))
 	got := s.try("strace -f -o trace -P $PWD/" + liveBackup +
 		" -e inject=read,pread64,copy_file_range,splice:error=EIO sh cron")
-	if !strings.Contains(s.read("trace"), "INJECTED") || s.read("remote/shop-today") != before {
+	if !strings.Contains(s.read("trace"), "INJECTED") || s.read("remote/"+s.copyName()) != before {
 		t.Errorf("the crontab's line = %+v, want a read error and an unchanged copy", got)
 	}
 }
@@ -228,7 +244,7 @@ func TestShopReadErrorKeepsTheCopy(t *testing.T) {
 func TestShopSendsOneCopyAtATime(t *testing.T) {
 	t.Parallel()
 	s := deployShop(t)
-	s.write("cron", s.block("rsync --append"))
+	s.write("cron", s.block("--append-verify"))
 	s.write("bin/rsync", "#!/bin/sh\necho \"$@\" >>transfers\nif mkdir next-minute; then sh cron; fi\n")
 	for want := 1; want <= 2; want++ {
 		s.try("chmod +x bin/rsync; PATH=$PWD/bin:$PATH sh cron")
@@ -245,12 +261,12 @@ func TestShopDrill(t *testing.T) {
 	s.trade()
 	eventually(t, "the copy of the running shop has the payout", func() bool {
 		s.sendCopy()
-		dir, _ := s.drill()
+		dir := s.drill()
 		return s.read(dir+"/pay/journal") == s.read(liveLedger)
 	})
 	s.gateway.End(t)
 	s.sendCopy()
-	dir, moment := s.drill()
+	dir := s.drill()
 	live := s.gateway.Env
 	s.gateway.Env = append(live, "DATA_DIR="+dir)
 	s.wantNoStart("belongs to another DATA_DIR")
@@ -259,15 +275,34 @@ func TestShopDrill(t *testing.T) {
 	s.check()
 	s.gateway.End(t)
 
-	// rsync skips a new backup that is shorter, and only the moment shows that.
-	s.gateway.Env = live
-	s.run("rm -r data/live " + liveBackup)
-	s.gateway.Start(t)
-	s.sendCopy()
-	if dir, got := s.drill(); got != moment || !strings.Contains(s.read(dir+"/pay/journal"), "payout") {
-		t.Errorf("the drill printed %s, want the old shop at %s", got, moment)
-	}
 	if got := s.gateway.Run(t, "-restore", ""); got.Code != 1 {
 		t.Errorf("-restore without a file = %+v, want a failure", got)
+	}
+}
+
+// rsync succeeds without a transfer if the copy is longer than the backup.
+func TestShopCopyIsNeverSilentlyStale(t *testing.T) {
+	t.Parallel()
+	s := deployShop(t)
+	s.trade()
+	s.gateway.End(t)
+	s.sendCopy()
+	s.sendCopy() // An unchanged backup is current too.
+	name, whole := s.copyName(), s.read(liveBackup)
+
+	s.run("touch -d '-2 hours' disk/shop.sent && truncate -s 1000 " + liveBackup)
+	if got := s.try(s.block("--append-verify")); got.Code == 0 || s.read("remote/"+name) != whole {
+		t.Errorf("for a shortened backup, the line = %+v, want a failure and an unchanged copy", got)
+	}
+	s.gateway.Start(t)
+	s.gateway.Client(t).Get("/health").WantText(`"degraded"`, `"backup_copy":"stale"`)
+	s.gateway.End(t)
+
+	s.beginNewBackup() // It has fewer moments, so it is shorter too.
+	s.sendCopy()
+	s.run("cmp disk/shop remote/" + s.copyName())
+	s.gateway.Client(t).Get("/health").WantText(`"ok"`)
+	if s.read("remote/"+name) != whole {
+		t.Error("the new backup has replaced the old one's copy")
 	}
 }

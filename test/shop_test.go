@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -198,32 +197,58 @@ func TestDocumentedShopAdministration(t *testing.T) {
 	}
 }
 
+// The address 127.0.0.9 stands for a CDN.
 func TestShopThrottlesEachClientOfCaddy(t *testing.T) {
-	if _, err := exec.LookPath("caddy"); err != nil {
-		t.Skipf("install the package caddy: %v", err)
-	}
-	p := startShop(t, "TRUSTED_PROXIES=127.0.0.1")
-	site := "http://127.0.0.1" + reserveProxyPort(t)
-	edits := strings.NewReplacer("shop.example.com", site, "127.0.0.1:8080", p.Addr())
-	config := "{\nadmin off\n}\n" + edits.Replace(pageBlocks(t, "deploy.md", "Install", "caddyfile"))
-	must(t, os.WriteFile(filepath.Join(p.Dir, "Caddyfile"), []byte(config), 0o600))
-	env := []string{"XDG_DATA_HOME=" + p.Dir, "XDG_CONFIG_HOME=" + p.Dir}
-	caddy := &Process{Binary: "caddy", Args: []string{"run"}, Dir: p.Dir, Env: env}
-	caddy.Launch(t)
-
-	logInFrom := func(address string) (status int) {
-		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
-		client := http.Client{Transport: &http.Transport{DialContext: dialer.DialContext}}
-		response, err := client.Post(site+"/auth/login", "application/json", strings.NewReader("{}"))
-		if err != nil {
-			return 0
+	for _, hasCDN := range []bool{false, true} {
+		p := startShop(t, "TRUSTED_PROXIES=127.0.0.1, 127.0.0.9")
+		block := strings.NewReplacer("shop.example.com", "http://127.0.0.1:8080", "127.0.0.1:8080", "%s").
+			Replace(pageBlocks(t, "deploy.md", "Install", "caddyfile"))
+		upstream := p.Addr()
+		if hasCDN {
+			upstream += " {\ntrusted_proxies 127.0.0.9\n}"
 		}
-		response.Body.Close()
-		return response.StatusCode
+		site := launchProxy(t, "caddy", t.TempDir(), fmt.Sprintf(block, upstream))
+		logInFrom := func(client, login string) int {
+			peer, forwarded := client, "192.0.2.1" // A client's own header is forged.
+			if hasCDN {
+				peer, forwarded = "127.0.0.9", forwarded+", "+client
+			}
+			return logInVia(site.URL+"/auth/login", peer, forwarded, login)
+		}
+		eventually(t, "one client is throttled", func() bool { return logInFrom("127.0.0.2", "") == 429 })
+		if got := logInFrom("127.0.0.3", "admin"); got != 200 {
+			t.Errorf("with a CDN: %t; another client's login = %d, want 200", hasCDN, got)
+		}
 	}
-	eventually(t, "one client is throttled", func() bool { return logInFrom("127.0.0.2") == 429 })
-	if got := logInFrom("127.0.0.3"); got != 401 {
-		t.Errorf("another client's empty login = %d, want 401", got)
+}
+
+// logInVia sends a login with authPassword from a loopback address, and returns the status.
+func logInVia(url, peer, forwarded, login string) int {
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(peer)}}
+	client := http.Client{Transport: &http.Transport{DialContext: dialer.DialContext}}
+	defer client.CloseIdleConnections()
+	body := fmt.Sprintf(`{"login":%q,"password":%q}`, login, authPassword)
+	request, _ := http.NewRequest("POST", url, strings.NewReader(body))
+	request.Header = http.Header{"Content-Type": {"application/json"}, "X-Forwarded-For": {forwarded}}
+	response, err := client.Do(request)
+	if err != nil {
+		return 0
+	}
+	response.Body.Close()
+	return response.StatusCode
+}
+
+func TestAdminFunctionHidesItsToken(t *testing.T) {
+	p := startShop(t)
+	script := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(readSource(t, "docs/administer.md"))[1]
+	script = strings.ReplaceAll(script, "localhost:8080", p.Addr())
+	const spy = `curl() { echo "$@" >>arguments; command curl "$@"; }` + "\n"
+	for _, name := range []string{"bash", "zsh"} {
+		shell := &Process{Binary: name, Dir: t.TempDir(), Env: []string{"ADMIN_PASSWORD=" + authPassword}}
+		got := shell.MustRun(t, "-ec", spy+script+`admin GET /shop/me; ! grep -F "$token" arguments`)
+		if !strings.Contains(got, `"is_admin":true`) {
+			t.Errorf("%s printed %s, want the administrator's role", name, got)
+		}
 	}
 }
 

@@ -5,7 +5,7 @@ package test
 // The directory testdata/SERVICE has two files for each release that introduced a stored format.
 // COMMIT.tar.gz is a data directory that the released service wrote. COMMIT.json has the responses
 // that it gave with that data, just before it stopped. The gateway's archive has the data of all
-// services, and its test has the responses.
+// services. Its tests have the responses, and so do auth's.
 
 import (
 	"encoding/json"
@@ -104,23 +104,22 @@ func restart(t *testing.T, p *Process) Client {
 
 // The journal has the signing key, and the users admin and minji. Minji has refreshed one session,
 // and logged out of another. The archive also has their refresh tokens, in tokens.json.
+// Every backup of that release has the key, so its tokens must no longer work.
 func TestAuthStored(t *testing.T) {
 	dir := unpackStored(t, "auth", release050)
 	var tokens struct{ Previous, Current, Revoked string }
 	readJSONFile(t, filepath.Join(dir, "tokens.json"), &tokens)
 	extendSessions(t, filepath.Join(dir, "journal"))
-	p := startStored(t, "auth", release050, dir)
+	p := startService(t, "auth", "DATA_DIR="+dir)
 
 	c := p.Client(t)
 	authLogIn(c, "admin")
 	authLogIn(c, "minji")
 	c.Post("/login", authCredentials("minji", "another long phrase")).Want(401)
-	authTokens{Refresh: tokens.Revoked}.refresh(c, 400)
-	retried := authTokens{Refresh: tokens.Previous}.refresh(c, 200)
-	if retried.Refresh != tokens.Current {
-		t.Errorf("a repeated refresh returned %s, want %s", retried.Refresh, tokens.Current)
+	for _, token := range []string{tokens.Previous, tokens.Current, tokens.Revoked} {
+		authTokens{Refresh: token}.refresh(c, 400)
 	}
-	next := retried.refresh(c, 200)
+	next := authLogIn(c, "minji")
 
 	c = restart(t, p)
 	c.Bearer(next.refresh(c, 200).Access).Get("/userinfo").WantBody(`{"sub":"minji"}`)
@@ -128,7 +127,7 @@ func TestAuthStored(t *testing.T) {
 
 // The journal has the user minji, who has changed their password.
 func TestAuthStoredPasswordChange(t *testing.T) {
-	c := startStored(t, "auth", release060, unpackStored(t, "auth", release060)).Client(t)
+	c := startService(t, "auth", "DATA_DIR="+unpackStored(t, "auth", release060)).Client(t)
 	c.Post("/login", authCredentials("minji", "rainy day in busan")).Want(401)
 	authLogIn(c, "minji")
 }
@@ -347,7 +346,9 @@ func TestShopStoredOpenSaleKeepsItsFee(t *testing.T) {
 // The shop was killed just after a write, whose line is still queued. Logs has a full file with 20
 // long lines, and its index.
 func TestShopStoredQueueAndIndex(t *testing.T) {
-	c := startShop(t, "DATA_DIR="+unpackStored(t, "gateway", withQueue)).Client(t)
+	dir := unpackStored(t, "gateway", withQueue)
+	must(t, os.Remove(dir+"/backup-id")) // The archive lacks the backup, so this begins a new one.
+	c := startShop(t, "DATA_DIR="+dir).Client(t)
 	admin := c.Bearer(gatewayToken(c, "admin"))
 	for q, want := range map[string]int{"path:/shop/listings/queued": 1, "indexed": 20} {
 		if got := strings.Count(admin.Get("/logs/search?q="+q).Want(200).Body, `"line"`); got != want {
@@ -360,7 +361,8 @@ func TestShopStoredQueueAndIndex(t *testing.T) {
 func TestShopStoredSwitches(t *testing.T) {
 	dir := unpackStored(t, "gateway", withSwitches)
 	newGateway(t, "DATA_DIR="+dir+"/restored").MustRun(t, "-restore", dir+"/backup")
-	for _, name := range []string{"/data", "/restored"} {
-		startShop(t, "DATA_DIR="+dir+name).Client(t).Get("/health").WantText(`"switched_off":["pay"]`)
+	for data, backup := range map[string]string{"/data": "/backup", "/restored": "/new"} {
+		p := startShop(t, "DATA_DIR="+dir+data, "BACKUP="+dir+backup)
+		p.Client(t).Get("/health").WantText(`"switched_off":["pay"]`)
 	}
 }

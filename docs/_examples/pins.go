@@ -166,7 +166,7 @@ func (s *shop) getPins(w http.ResponseWriter, _ *http.Request, _ string) error {
 	return serve.WriteJSON(w, 200, map[string]any{"items": items})
 }
 
-// loadPins reads the journal, and finishes the open pins.
+// loadPins reads the journal, and finishes the open pins, now and after any later failure.
 func (s *shop) loadPins(ctx context.Context) (err error) {
 	s.pins.byID = map[pinID]pin{}
 	s.pins.started = map[string][]pinID{}
@@ -175,10 +175,16 @@ func (s *shop) loadPins(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	for id := range s.pins.byID {
-		if err := s.finishPin(ctx, id); err != nil {
-			s.log.Error("a pin is still open", "user", id.User, "error", err)
+	finishOpenPins := func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for id := range s.pins.byID {
+			if err := s.finishPin(ctx, id); err != nil {
+				s.log.Error("a pin is still open", "user", id.User, "error", err)
+			}
 		}
 	}
+	finishOpenPins()
+	s.gateway.Repeat(finishOpenPins)
 	return nil
 }

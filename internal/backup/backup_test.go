@@ -218,14 +218,17 @@ func TestFailedStartChangesNothing(t *testing.T) {
 		"a journal as the backup": {func(s *site) {
 			s.write(s.backup, s.read(s.journal("pay")))
 		}, "is another file"},
-		"an empty file at a first start": {func(s *site) {
-			s.data = s.TempDir()
-			s.write(s.backup, nil)
-		}, "is another file"},
+		"a deleted backup":  {func(s *site) { os.Remove(s.backup) }, "missing or empty.*delete .*backup-id"},
+		"an emptied backup": {func(s *site) { s.write(s.backup, nil) }, "missing or empty"},
+		"a deleted ID":      {func(s *site) { os.Remove(filepath.Join(s.data, idFile)) }, "another DATA_DIR"},
+		"another directory's new backup": {func(s *site) {
+			s.write(s.backup, journal.Line([]byte(format+"OTHER")))
+		}, "another DATA_DIR"},
 		"a newer format": {func(s *site) {
 			s.write(s.backup, journal.Line([]byte("dongne-journals 10 ID")))
 		}, "dongne-journals 1 ID"},
-		"a missing disk": {func(s *site) {
+		"a missing disk at a first start": {func(s *site) {
+			s.data = s.TempDir()
 			s.backup = filepath.Join(s.backup+"-disk", "backup")
 		}, "backup-disk"},
 	} {
@@ -245,10 +248,24 @@ func TestFailedStartChangesNothing(t *testing.T) {
 
 func TestStartContinuesTheBackup(t *testing.T) {
 	for name, event := range map[string]func(s *site){
-		"a kill":            func(s *site) { os.Truncate(s.backup, journal.FileSize(s.backup)-5) },
-		"a power failure":   func(s *site) { s.editLines(s.backup, 16, 22, holeAndNoMoment) },
-		"a deleted backup":  func(s *site) { os.Remove(s.backup) },
-		"an emptied backup": func(s *site) { s.write(s.backup, nil) },
+		"a kill":          func(s *site) { os.Truncate(s.backup, journal.FileSize(s.backup)-5) },
+		"a power failure": func(s *site) { s.editLines(s.backup, 16, 22, holeAndNoMoment) },
+		"a new backup on purpose": func(s *site) {
+			os.Remove(filepath.Join(s.data, idFile))
+			os.Remove(s.backup)
+		},
+		"a kill before the first line": func(s *site) {
+			os.Remove(filepath.Join(s.data, idFile))
+			s.write(s.backup, nil)
+		},
+		"a kill before the ID": func(s *site) {
+			os.Remove(filepath.Join(s.data, idFile))
+			s.editLines(s.backup, 1, 22, dropAll)
+		},
+		"a kill while the ID is written": func(s *site) {
+			s.write(filepath.Join(s.data, idFile), nil)
+			s.editLines(s.backup, 1, 22, dropAll)
+		},
 		"only a first line": func(s *site) { s.editLines(s.backup, 1, 22, dropAll) },
 		"new journals":      func(s *site) { s.add("moment", "my reviews") },
 		"a moved directory": func(s *site) {

@@ -43,7 +43,7 @@ func (g *Gateway) logWrite(r *http.Request, user string, status int) {
 	var line bytes.Buffer
 	id := serve.RequestID(r.Context())
 	log := slog.New(slog.NewJSONHandler(&line, nil))
-	log.Info("write", "request_id", id, "user", user, "address", g.clientAddr(r).String(),
+	log.Info("write", "request_id", id, "user", user, "address", g.proxies.ClientAddr(r).String(),
 		"status", status, "method", fmt.Sprintf("%.10s", r.Method),
 		"path", fmt.Sprintf("%.100s", path.EscapedPath()))
 	if g.Log.Enabled(r.Context(), slog.LevelInfo) { // Logs gets the line at any LOG_LEVEL.

@@ -6,11 +6,14 @@ import (
 	"context"
 	"io"
 	"net/http"
+
+	"dongne/internal/serve"
 )
 
 const defaultMaxBodyBytes = 1 << 20
 
-// A limitedBody is like the result of http.MaxBytesReader, but a route can raise its limit.
+// A limitedBody is like the result of http.MaxBytesReader, but a route can raise its limit. It turns
+// any other failure into a problem, so that the proxy does not blame a service for a stalled client.
 type limitedBody struct {
 	io.ReadCloser
 	size, maxBytes int64
@@ -21,6 +24,9 @@ func (b *limitedBody) Read(data []byte) (int, error) {
 	b.size += int64(n)
 	if b.size > b.maxBytes {
 		return 0, &http.MaxBytesError{Limit: b.maxBytes}
+	}
+	if err != nil && err != io.EOF {
+		return 0, serve.Errorf(400, "body-unreadable", "cannot read the body: %v", err)
 	}
 	return n, err
 }
@@ -62,6 +68,9 @@ type checkedBody struct {
 
 func (b checkedBody) Read(data []byte) (int, error) {
 	n, err := b.ReadCloser.Read(data)
+	if err != nil && err != io.EOF {
+		return 0, err
+	}
 	if err := b.check(); err != nil {
 		return 0, err
 	}

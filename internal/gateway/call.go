@@ -30,6 +30,7 @@ var ambiguousPath = regexp.MustCompile(`(?i)%2f|%5c|%25[0-9a-f]{2}|/(\.|%2e){1,2
 func (g *Gateway) setUpClient() {
 	g.transport = &http.Transport{
 		DialContext:           g.dial,
+		MaxIdleConns:          g.fileShare,
 		MaxIdleConnsPerHost:   100,
 		IdleConnTimeout:       30 * time.Second, // less than a service's, or a request could be lost
 		ExpectContinueTimeout: time.Second,      // lets a service reject an upload before it is sent

@@ -22,7 +22,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -34,7 +33,11 @@ import (
 	"dongne/internal/serve"
 )
 
-const maxHeaderBytes = 64 << 10
+const (
+	maxHeaderBytes = 32 << 10
+	maxHeaderLines = 100
+	repeatInterval = 5 * time.Second
+)
 
 // A Config has the gateway's settings. Its errors name the environment variables.
 type Config struct {
@@ -46,9 +49,10 @@ type Config struct {
 	DataDir        string
 	Backup         string // the file's path, or empty
 	Admin          string
+	Signup         string // for auth
 	LogLevel       string
-	TrustedProxies string // a list such as "127.0.0.1, 10.0.0.0/8"
-	IsGuarded      bool   // If so, each user's requests are limited, and their writes are logged.
+	TrustedProxies string // for serve.ParseProxies
+	IsGuarded      bool   // If so, each client's requests are limited, and writes are logged.
 }
 
 // A Gateway runs the services, and lets a product add routes that call them.
@@ -60,7 +64,7 @@ type Gateway struct {
 
 	backup   *backup.File // nil without BACKUP
 	key      serve.Key
-	proxies  []netip.Prefix
+	proxies  serve.Proxies
 	buffers  bufferPool
 	slots    sync.Map // by slotKey: a channel with one element for each open request
 	throttle throttle
@@ -68,7 +72,9 @@ type Gateway struct {
 	audit    auditQueue
 	switches switches
 	hung     sync.Map // has the names of the services that hang; see markHung
+	tasks    []func() // see Repeat
 
+	fileShare int // see readFileShare
 	transport *http.Transport
 	socketDir string
 	running   context.Context // canceled by a signal, by a failed journal, or by stop
@@ -83,9 +89,13 @@ func New(config Config) (*Gateway, error) {
 	if !loginPattern.MatchString(config.Admin) {
 		return nil, fmt.Errorf("ADMIN=%q is not a login; it must match %s", config.Admin, loginPattern)
 	}
-	proxies, err := parsePrefixes(config.TrustedProxies)
+	proxies, err := serve.ParseProxies(config.TrustedProxies)
 	if err != nil {
-		return nil, fmt.Errorf("TRUSTED_PROXIES: %w", err)
+		return nil, err
+	}
+	fileShare, err := readFileShare()
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the limit on open files: %w", err)
 	}
 	if err := backup.CheckRestored(config.DataDir); err != nil {
 		return nil, err
@@ -96,11 +106,12 @@ func New(config Config) (*Gateway, error) {
 		return nil, err
 	}
 	g := &Gateway{
-		Config:  config,
-		Log:     log,
-		proxies: proxies,
-		buffers: bufferPool{&sync.Pool{New: func() any { return new(buffer) }}},
-		audit:   auditQueue{dir: filepath.Join(config.DataDir, auditDir)},
+		Config:    config,
+		Log:       log,
+		proxies:   proxies,
+		fileShare: fileShare,
+		buffers:   bufferPool{&sync.Pool{New: func() any { return new(buffer) }}},
+		audit:     auditQueue{dir: filepath.Join(config.DataDir, auditDir)},
 	}
 	g.setUpClient()
 	if config.Backup != "" {
@@ -131,7 +142,7 @@ func (g *Gateway) Run(
 	defer g.Journals.Close()
 	g.running, g.stop = context.WithCancelCause(g.Journals.Watch(ctx))
 	err := g.withServices(func() (err error) {
-		g.key, err = serve.OpenKey(g.Journals)
+		g.key, err = serve.OpenKey(g.Journals, serve.KeyFile)
 		if err != nil {
 			return err
 		}
@@ -156,15 +167,18 @@ func (g *Gateway) Run(
 // serve handles requests until the gateway stops, lets the open ones finish, and returns the cause.
 func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 	server := &http.Server{
-		Handler:        withBodyLimit(mux),
-		MaxHeaderBytes: maxHeaderBytes,
-		WriteTimeout:   time.Hour, // It also applies to streams, so it exceeds the life of a token.
+		Handler:             withBodyLimit(mux),
+		MaxHeaderBytes:      maxHeaderBytes,
+		MaxHeaderValueCount: maxHeaderLines,
+		WriteTimeout:        time.Hour, // It also applies to streams, so it exceeds the life of a token.
 	}
-	var audit sync.WaitGroup
-	defer audit.Wait()
+	g.limitConnections(server)
+	var background sync.WaitGroup
+	defer background.Wait()
 	serving, stopAudit := context.WithCancel(context.Background())
 	defer stopAudit()
-	audit.Go(func() { g.followAudit(serving) })
+	background.Go(func() { g.followAudit(serving) })
+	background.Go(g.runTasks)
 
 	fmt.Fprintf(os.Stderr, "Open %s/\n", serve.URL(listener))
 	g.stop(serve.Until(g.running, g.Log, g.Journals, server, listener))
@@ -172,4 +186,21 @@ func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 		g.Log.Warn("cutting off the requests that are still open", "error", err)
 	}
 	return context.Cause(g.running)
+}
+
+// Repeat makes the gateway call task every five seconds until it stops, for example to finish work
+// that a failure has interrupted. Call Repeat only while you add the routes.
+func (g *Gateway) Repeat(task func()) { g.tasks = append(g.tasks, task) }
+
+func (g *Gateway) runTasks() {
+	for {
+		select {
+		case <-time.After(repeatInterval):
+		case <-g.running.Done():
+			return
+		}
+		for _, task := range g.tasks {
+			task()
+		}
+	}
 }

@@ -132,14 +132,20 @@ func (l pipeListener) Accept() (net.Conn, error) {
 
 func (l pipeListener) dial(context.Context, string, string) (net.Conn, error) {
 	near, far := net.Pipe()
-	l <- far
+	l <- loopbackConn{far}
 	return near, nil
 }
 
+type loopbackConn struct{ net.Conn }
+
+func (loopbackConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+
 // startInMemory runs the gateway with the shop's guards and stub services, for a test in synctest.
-// It needs no file descriptors. A token is its user's login, and expires after tokenLife.
+// It needs no file descriptors. A token is its user's login, and expires after tokenLife. All
+// connections come from a trusted proxy.
 func startInMemory(
 	t *testing.T, tokenLife time.Duration, chat http.HandlerFunc, out io.Writer,
+	changes ...func(*Gateway),
 ) client {
 	expiry := time.Now().Add(tokenLife)
 	stubs := http.NewServeMux()
@@ -147,6 +153,9 @@ func startInMemory(
 	stubs.HandleFunc("logs/", func(http.ResponseWriter, *http.Request) {})
 	stubs.HandleFunc("auth/", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Auth-Request-User", strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
+		if r.URL.Query().Has("slow") {
+			time.Sleep(time.Second)
+		}
 		if time.Now().After(expiry) {
 			http.Error(w, `{"status":401}`, http.StatusUnauthorized)
 		}
@@ -159,6 +168,11 @@ func startInMemory(
 	g.IsGuarded = true
 	g.Out, g.Log = out, slog.New(slog.NewJSONHandler(out, nil))
 	g.transport.DialContext = back.dial
+	g.fileShare = 10_000
+	g.proxies, _ = serve.ParseProxies("127.0.0.1")
+	for _, change := range changes {
+		change(g)
+	}
 	stopped := make(chan error)
 	go func() { stopped <- g.serve(front, g.routes()) }()
 	t.Cleanup(func() {
@@ -261,4 +275,18 @@ func TestIncompleteRestoreStopsTheStart(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, "restoring"), nil, 0o600))
 	_, err := New(Config{DataDir: dir, Admin: "admin"})
 	wantError(t, err, "run -restore again")
+}
+
+func TestTasksRepeatUntilTheStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int64
+		c := startInMemory(t, time.Hour, func(http.ResponseWriter, *http.Request) {}, io.Discard,
+			func(g *Gateway) { g.Repeat(func() { calls.Add(1) }) })
+		synctest.Sleep(3 * repeatInterval)
+		c.g.stop(nil)
+		synctest.Sleep(time.Hour)
+		if calls.Load() != 3 {
+			t.Errorf("the task ran %d times, want 3", calls.Load())
+		}
+	})
 }

@@ -5,9 +5,7 @@ package gateway
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -17,7 +15,7 @@ import (
 )
 
 const (
-	maxAttempts = 30  // requests for hashingPaths, per address and minute
+	maxAttempts = 100 // requests for hashingPaths, per address and minute
 	maxWrites   = 120 // per user and minute with IsGuarded, and as many refreshes
 	maxSlots    = 8   // open requests per user and service with IsGuarded; see admit
 	maxSlotWait = 10 * time.Second
@@ -38,9 +36,7 @@ func (g *Gateway) limitAttempts(w http.ResponseWriter, r *http.Request) error {
 	if !slices.Contains(hashingPaths, r.URL.Path) {
 		return nil
 	}
-	client := g.clientAddr(r)
-	network, _ := client.Prefix(min(client.BitLen(), 64)) // One machine can use an IPv6 /64.
-	return g.throttle.count(w, "attempts from "+network.String(), maxAttempts)
+	return g.throttle.count(w, "attempts from "+g.proxies.ClientNetwork(r).String(), maxAttempts)
 }
 
 // A slotKey includes the service, so that a hung one does not block the user's other requests.
@@ -118,48 +114,4 @@ func (t *throttle) count(w http.ResponseWriter, counter string, limit int) error
 	}
 	w.Header().Set("Retry-After", fmt.Sprint(int(time.Until(t.windowEnd).Seconds())+1))
 	return serve.Errorf(429, "throttled", "too many %s; try again in a minute", counter)
-}
-
-// clientAddr returns the last address on the request's way that is not a trusted proxy. Such a proxy
-// must put its peer at the end of X-Forwarded-For, so a client can forge only the entries before that.
-func (g *Gateway) clientAddr(r *http.Request) (client netip.Addr) {
-	forwarded := strings.Join(r.Header["X-Forwarded-For"], ",")
-	hops := append(strings.Split(forwarded, ","), r.RemoteAddr)
-	for _, hop := range slices.Backward(hops) {
-		addr, err := parseHop(hop)
-		if err != nil {
-			break
-		}
-		client = addr
-		hasClient := func(proxies netip.Prefix) bool { return proxies.Contains(client) }
-		if !slices.ContainsFunc(g.proxies, hasClient) {
-			break
-		}
-	}
-	return client
-}
-
-// parseHop reads an address such as 192.0.2.1, 192.0.2.1:80 or [2001:db8::1].
-func parseHop(text string) (netip.Addr, error) {
-	text = strings.TrimSpace(text)
-	if host, _, err := net.SplitHostPort(text); err == nil {
-		text = host
-	}
-	addr, err := netip.ParseAddr(strings.Trim(text, "[]"))
-	return addr.Unmap().WithZone(""), err
-}
-
-// parsePrefixes reads a list such as "127.0.0.1, 10.0.0.0/8".
-func parsePrefixes(list string) (prefixes []netip.Prefix, err error) {
-	for item := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
-		prefix, _ := netip.ParsePrefix(item)
-		if addr, err := netip.ParseAddr(item); err == nil && addr.Zone() == "" {
-			prefix = netip.PrefixFrom(addr, addr.BitLen())
-		}
-		if !prefix.IsValid() || prefix != prefix.Masked() || prefix.Addr().Is4In6() {
-			return nil, fmt.Errorf("%q is not a plain IP address or a prefix such as 10.0.0.0/8", item)
-		}
-		prefixes = append(prefixes, prefix)
-	}
-	return prefixes, nil
 }

@@ -133,24 +133,3 @@ func TestSlots(t *testing.T) {
 		})
 	}
 }
-
-func TestClientAddr(t *testing.T) {
-	proxies, err := parsePrefixes("127.0.0.1, 10.0.0.0/8,::1")
-	must(t, err)
-	for _, test := range []struct{ peer, forwarded, want string }{
-		{"192.0.2.1:1", "192.0.2.9", "192.0.2.1"},
-		{"127.0.0.1:1", "", "127.0.0.1"},
-		{"127.0.0.1:1", "192.0.2.9, 192.0.2.1", "192.0.2.1"},
-		{"127.0.0.1:1", "192.0.2.9\n192.0.2.1:80, 10.0.0.1", "192.0.2.1"},
-		{"127.0.0.1:1", "192.0.2.9, unknown, 10.0.0.1", "10.0.0.1"},
-		{"[::1]:1", "2001:db8::1", "2001:db8::1"},
-		{"[::1]:1", "[2001:db8::1], ::ffff:10.0.0.1", "2001:db8::1"},
-	} {
-		header := http.Header{"X-Forwarded-For": strings.Split(test.forwarded, "\n")}
-		g := Gateway{proxies: proxies}
-		got := g.clientAddr(&http.Request{RemoteAddr: test.peer, Header: header})
-		if got.String() != test.want {
-			t.Errorf("clientAddr(%s, %q) = %v, want %s", test.peer, test.forwarded, got, test.want)
-		}
-	}
-}

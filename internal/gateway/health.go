@@ -6,9 +6,9 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"dongne/internal/serve"
@@ -17,6 +17,7 @@ import (
 const (
 	maxProbeWait  = 3 * time.Second
 	probeInterval = time.Second // while a service hangs
+	maxCopyAge    = time.Hour
 )
 
 // isHealthy calls a service's /health. A 404 is healthy, because an owner's service may lack it.
@@ -32,36 +33,37 @@ func (g *Gateway) isHealthy(ctx context.Context, service string) bool {
 }
 
 // getHealth fails with a problem that names the services that are not healthy. One that is switched
-// off is not a failure, or a load balancer would stop sending requests for all services.
+// off is not a failure, or a load balancer would stop sending requests for all services. The probes
+// take turns, so that the request needs only one connection; see readFileShare.
 func (g *Gateway) getHealth(w http.ResponseWriter, r *http.Request) error {
-	names := slices.Sorted(maps.Keys(g.Services))
-	isHung := make([]bool, len(names))
 	var off, hung []string
-	var probes sync.WaitGroup
-	for i, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(g.Services)) {
 		if g.CheckOn(name) != nil {
 			off = append(off, name)
-			continue
-		}
-		probes.Go(func() { isHung[i] = !g.isHealthy(r.Context(), name) })
-	}
-	probes.Wait()
-	if err := r.Context().Err(); err != nil {
-		return err // The client has left, so the failed probes say nothing about the services.
-	}
-
-	for i, name := range names {
-		if isHung[i] {
+		} else if !g.isHealthy(r.Context(), name) {
 			hung = append(hung, name)
 		}
 	}
-	switch {
-	case hung != nil:
-		return serve.Errorf(503, "unhealthy", "these services hang: %s", strings.Join(hung, ", "))
-	case off != nil:
-		return serve.WriteHealth(w, map[string]any{"status": "degraded", "switched_off": off})
+	if err := r.Context().Err(); err != nil {
+		return err // The client has left, so the failed probes say nothing about the services.
 	}
-	return serve.WriteHealth(w, nil)
+	if hung != nil {
+		return serve.Errorf(503, "unhealthy", "these services hang: %s", strings.Join(hung, ", "))
+	}
+
+	details := map[string]any{}
+	if off != nil {
+		details["switched_off"] = off
+	}
+	// The crontab line in docs/backup.md touches this file after each transfer to another machine.
+	sent, err := os.Stat(g.Backup + ".sent")
+	if err == nil && time.Since(sent.ModTime()) > maxCopyAge {
+		details["backup_copy"] = "stale"
+	}
+	if len(details) > 0 {
+		details["status"] = "degraded"
+	}
+	return serve.WriteHealth(w, details)
 }
 
 // markHung makes each Call of a service fail immediately, until the service is healthy. Otherwise a

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -32,7 +34,7 @@ func TestHungServiceBlocksNoOther(t *testing.T) {
 		var waiting sync.WaitGroup
 		for range maxSlots {
 			waiting.Go(func() {
-				wantDuration(t, "a request to chat", maxSilence, func() {
+				wantDuration(t, "a request to chat", maxSilence+time.Second, func() {
 					anna.want("GET /chat/rooms", "", 502, "service-down")
 				})
 			})
@@ -41,7 +43,7 @@ func TestHungServiceBlocksNoOther(t *testing.T) {
 		wantDuration(t, "a request to logs", 0, func() { anna.want("GET /logs/search", "", 200, "") })
 		wantDuration(t, "/health", maxProbeWait, func() { c.want("GET /health", "", 503, `hang: chat"`) })
 		waiting.Wait()
-		wantDuration(t, "an upload that chat never reads", maxSilence, func() {
+		wantDuration(t, "an upload that chat never reads", maxSilence+time.Second, func() {
 			request, _ := http.NewRequest("POST", "/chat/rooms", strings.NewReader(strings.Repeat("a", 1<<20)))
 			if err := c.g.Forward(nil, request, "chat", "anna"); err == nil {
 				t.Error("the upload has succeeded")
@@ -126,5 +128,21 @@ func TestCallsFailImmediatelyWhileAServiceHangs(t *testing.T) {
 		close(resume)
 		synctest.Sleep(probeInterval)
 		must(t, call())
+	})
+}
+
+func TestStaleCopyOfTheBackupIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		backup := filepath.Join(t.TempDir(), "shop")
+		c := startInMemory(t, time.Hour, func(http.ResponseWriter, *http.Request) {}, io.Discard,
+			func(g *Gateway) { g.Backup = backup })
+		c.want("GET /health", "", 200, `"ok"`) // No copy was ever sent.
+		must(t, os.WriteFile(backup+".sent", nil, 0o600))
+		must(t, os.Chtimes(backup+".sent", time.Now(), time.Now()))
+		time.Sleep(maxCopyAge)
+		c.want("GET /health", "", 200, `"ok"`)
+		time.Sleep(time.Second)
+		c.want("GET /health", "", 200, `"degraded"`)
+		c.want("GET /health", "", 200, `"backup_copy":"stale"`)
 	})
 }

@@ -9,15 +9,16 @@ info:
 
     ## Tokens
 
-    Call `POST /auth/signup`, and then `POST /auth/login`. Send the `access_token` in the header
-    `Authorization: Bearer TOKEN`. It is valid for five minutes, and then gets 401 `token-invalid`.
+    Call `POST /auth/signup`, which needs an invitation under `-shop`, and then `POST /auth/login`. Send the
+    `access_token` in the header `Authorization: Bearer TOKEN`. It is valid for five minutes, and then gets
+    401 `token-invalid`.
     Exchange the `refresh_token` for a new pair at `POST /auth/oauth2/token`, and repeat the request.
     Refresh only once at a time, and keep only the newest pair, because an outdated refresh token
     revokes the session.
 
     A stream ends normally when its token expires or is revoked, when the gateway stops, and when its
     service fails or is switched off. Discard an incomplete last event, refresh the token if
-    necessary, and open a new stream.
+    necessary, and open a new stream. A stream that you stop reading is cut off.
 
     ## Errors
 
@@ -40,19 +41,22 @@ info:
     | 429 | `throttled` | Wait for the seconds in `Retry-After`, or for up to ten minutes if there is none. |
     | 500 | `internal` | Report the response's `X-Request-Id`. |
     | 502, 503 | `service-down`, `outcome-unknown` | The request may have taken effect. Repeat it, with the same idempotency key. |
+    | 503 | `busy` | The server is overloaded, and has done nothing. Repeat the request. |
     | 503 | `switched-off` | The administrator has switched a service off. Tell your user to try again later. |
 
-    An address can send 30 passwords a minute, and ten wrong ones block a login. With `-shop`, a user also
-    gets 120 writes and 120 refreshes a minute, and eight open requests to each service.
+    An address can send 100 passwords a minute. With `-shop`, it can have 500 open requests, including streams,
+    and a user gets 120 writes and 120 refreshes a minute, and eight open requests to each service. A request
+    counts until its service responds, even if you disconnect. Its header can have 32 KiB and 100 lines.
 
     Every response has an `X-Request-Id`, which is also in the server's log. To choose it, send that
     header with up to 64 letters, digits, dashes and underscores.
 
     ## Paging
 
-    A list is an object with `items`, and `limit` sets their highest number. If the object has `next`,
-    repeat the request with that value as `cursor`, or as `before` for a room's messages. Two lists
-    have no pages: `GET /shop/sales` and `GET /logs/search` return only the newest items.
+    A list is an object with `items`, and `limit` sets their highest number. A page of long items
+    can have fewer. If the object has `next`, repeat the request with that value as `cursor`, or as `before`
+    for a room's messages. Two lists have no pages: `GET /shop/sales` and `GET /logs/search` return
+    only the newest items.
 
     ## Idempotency keys
 
@@ -107,7 +111,8 @@ paths:
                 required: [status, version, commit, uptime_seconds]
                 properties:
                   status: {type: string, enum: [ok, degraded]}
-                  switched_off: {type: array, items: {type: string}, description: Present if the status is degraded.}
+                  switched_off: {type: array, items: {type: string}, description: Present if there are any.}
+                  backup_copy: {type: string, enum: [stale], description: Present if the backup's last transfer is over an hour old.}
                   uptime_seconds: {type: integer}
                   version: {type: string, description: From Git. It is "(devel)" if the build recorded none.}
                   commit: {type: string, description: From Git. It is "unknown" if the build recorded none.}

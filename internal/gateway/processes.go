@@ -64,7 +64,7 @@ func (g *Gateway) withServices(work func() error) error {
 func (g *Gateway) runService(ctx context.Context, binDir, name string, listening chan string) error {
 	cmd := exec.CommandContext(ctx, filepath.Join(binDir, name))
 	cmd.Env = append(os.Environ(), "DONGNE_SOCKET="+filepath.Join(g.socketDir, name),
-		"DATA_DIR="+filepath.Join(g.DataDir, name), "ADMIN="+g.Admin,
+		"DATA_DIR="+filepath.Join(g.DataDir, name), "ADMIN="+g.Admin, "SIGNUP="+g.Signup,
 		"PEERS=", "PEER_SECRET=", "ETCD=") // With ETCD, the backup would lack pay's ledger.
 	input, err := cmd.StdinPipe()
 	if err != nil {

@@ -26,10 +26,18 @@ const maxSilence = time.Minute
 // them. For example, Python's WSGI servers give X-User and X_User the same name.
 var userHeader = regexp.MustCompile(`(?i)^x[\W_](auth[\W_]request[\W_])?user$`)
 
+// unprintable matches a value of Upgrade that ReverseProxy would treat as a service's failure.
+var unprintable = regexp.MustCompile(`[^ -~]`)
+
 // Forward passes a request to a service, as the given user. The user is empty on a public route.
+// Even if the client leaves, Forward waits for the response to start. Otherwise a client could
+// escape its limits, and queue any amount of work in a service.
 func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user string) error {
 	if ambiguousPath.MatchString(r.URL.EscapedPath()) {
 		return errPath
+	}
+	if r.Method == "CONNECT" || unprintable.MatchString(r.Header.Get("Upgrade")) {
+		return serve.Errorf(400, "request-invalid", "the method or the header Upgrade is invalid")
 	}
 	// The profiles stay available, because they may show why a service had to be switched off.
 	isDebug := strings.HasPrefix(r.URL.Path, "/"+service+"/debug/")
@@ -45,9 +53,10 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 		}
 	}
 	SetBodyLimit(r, math.MaxInt64) // The proxy keeps no body, and each service has its own limit.
-	ctx, cancel := context.WithCancelCause(r.Context())
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Context()))
 	defer cancel(nil)
-	silence := time.AfterFunc(maxSilence, func() { cancel(os.ErrDeadlineExceeded) })
+	// The extra second lets a stalled body fail first, because that is not the service's fault.
+	silence := time.AfterFunc(maxSilence+time.Second, func() { cancel(os.ErrDeadlineExceeded) })
 	defer silence.Stop()
 	id := serve.RequestID(ctx)
 	var failure error
@@ -66,6 +75,8 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 			}
 			request.Out.Header.Set("X-User", user)
 			request.Out.Header.Set(serve.RequestIDHeader, id)
+			request.Out.Header.Set(serve.ForwardedHeader, g.proxies.ClientAddr(r).String())
+			request.Out.Trailer = nil // The transport would fail for an invalid name.
 			// ReverseProxy would drop a malformed parameter, and ?q=50% would find everything.
 			request.Out.URL.RawQuery = r.URL.RawQuery
 			// After a HEAD of a stream, the service's handler may still run. The next request on
@@ -76,17 +87,26 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 			if r.ContentLength > 0 {
 				request.Out.Body = io.NopCloser(io.LimitReader(request.Out.Body, r.ContentLength))
 			}
+			// A body that breaks off ends the wait for the service. Only writes have a rate limit,
+			// so a read must not be able to do that.
+			if !isWrite(r.Method) {
+				request.Out.Body, request.Out.ContentLength = nil, 0
+			}
 		},
 		ModifyResponse: func(response *http.Response) error {
 			silence.Stop()
 			response.Header.Del("X-Auth-Valid") // It would show how often other users log out.
-			if isStream(response.Header) || response.StatusCode == http.StatusSwitchingProtocols {
+			switch control := http.NewResponseController(w); {
+			case response.StatusCode == http.StatusSwitchingProtocols:
+				go g.watchStream(r, service, user, func() {
+					cancel(nil)
+					control.SetWriteDeadline(time.Now()) // The client may not be reading.
+				})
+			case isStream(response.Header):
 				go g.watchStream(r, service, user, func() { cancel(nil) })
-			} else {
+				response.Body = streamBody{response.Body, control}
+			default:
 				response.Body = timedBody{response.Body, silence}
-			}
-			if isStream(response.Header) {
-				response.Body = streamBody{response.Body}
 			}
 			return g.limitRefreshes(w, r, response.Header)
 		},
@@ -130,18 +150,23 @@ func isStream(response http.Header) bool {
 // A streamBody ends normally, even if watchStream closes it or its service fails. After a read error,
 // ReverseProxy would cut the connection, and the proxies of Vite and webpack-dev-server would then
 // leave their client waiting. A client discards an incomplete last event (HTML standard, 9.2.6).
-type streamBody struct{ io.ReadCloser }
+type streamBody struct {
+	io.ReadCloser
+	client *http.ResponseController
+}
 
 func (b streamBody) Read(data []byte) (int, error) {
 	n, err := b.ReadCloser.Read(data)
+	// If a client stops reading, the proxy waits in a write, where nothing else can end the stream.
+	b.client.SetWriteDeadline(time.Now().Add(recheckInterval))
 	if err != nil {
 		return n, io.EOF
 	}
 	return n, nil
 }
 
-// watchStream closes a stream when its token is no longer valid, when its service is switched off,
-// or when the gateway stops.
+// watchStream closes a stream when its client leaves, when its token is no longer valid, when its
+// service is switched off, or when the gateway stops.
 func (g *Gateway) watchStream(r *http.Request, service, user string, closeStream func()) {
 	defer closeStream()
 	for {

@@ -2,12 +2,15 @@ package gateway
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,6 +55,7 @@ func TestManyStreamsBlockNoOne(t *testing.T) {
 			if stream.StatusCode != 200 {
 				t.Fatalf("the stream of %s = %s, want 200", user, stream.Status)
 			}
+			stream.Body.Read(make([]byte, 100)) // A pipe has no buffer for the first event.
 			streams[user] = stream
 		}
 		for _, user := range []string{"user0", "newcomer"} {
@@ -153,4 +157,93 @@ func TestOnlyPrivateStreamsNeedAToken(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAbandonedRequestCountsUntilItsServiceResponds(t *testing.T) {
+	for _, header := range []string{"", "Content-Length: 1\r\n"} { // The body never arrives.
+		synctest.Test(t, func(t *testing.T) {
+			var started atomic.Int64
+			resume := make(chan bool)
+			c := startInMemory(t, time.Hour, func(http.ResponseWriter, *http.Request) {
+				started.Add(1)
+				<-resume
+			}, io.Discard)
+			for range 3 * maxSlots {
+				conn := c.dial("GET /chat/rooms HTTP/1.1\r\nHost: a\r\nAuthorization: eve\r\n" + header + "\r\n")
+				synctest.Wait()
+				conn.Close()
+				synctest.Wait()
+			}
+			if started.Load() != maxSlots {
+				t.Errorf("with %q, chat works on %d requests, want %d", header, started.Load(), maxSlots)
+			}
+			close(resume)
+			c.with("Authorization", "eve").want("GET /chat/rooms", "", 200, "")
+			time.Sleep(time.Hour)
+		})
+	}
+}
+
+func TestUnreadStreamEnds(t *testing.T) {
+	const upgrade = "Connection: Upgrade\r\nUpgrade: echo\r\n"
+	for name, test := range map[string]struct {
+		header    string
+		tokenLife time.Duration
+	}{"a stream with a valid token": {"", time.Hour}, "an upgrade after a ban": {upgrade, time.Second}} {
+		synctest.Test(t, func(t *testing.T) {
+			c := startInMemory(t, test.tokenLife, func(w http.ResponseWriter, r *http.Request) {
+				var out io.Writer = w
+				if r.Header.Get("Upgrade") == "" {
+					startStream(w)
+				} else {
+					conn, _, _ := http.NewResponseController(w).Hijack()
+					defer conn.Close()
+					fmt.Fprint(conn, "HTTP/1.1 101 Switching Protocols\r\n"+upgrade+"\r\n")
+					out = conn
+				}
+				time.Sleep(time.Second) // The client reads the response's start first.
+				io.Copy(out, rand.Reader)
+			}, io.Discard)
+			conn := c.dial("GET /chat/stream HTTP/1.1\r\nHost: a\r\nAuthorization: eve\r\n" + test.header + "\r\n")
+			isOpen(conn)
+			synctest.Sleep(recheckInterval + time.Second)
+			if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
+				t.Errorf("%s: a later read = %v, want a closed connection", name, err)
+			}
+		})
+	}
+}
+
+func TestClientsFaultIsNotAServicesFault(t *testing.T) {
+	const post = "POST /chat/rooms HTTP/1.1\r\n"
+	for _, test := range []struct{ start, end, want string }{
+		{"GET /chat/rooms HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: \xff\r\n", "", "400 .*request-invalid"},
+		{"CONNECT /chat/rooms HTTP/1.1\r\n", "", "400 .*request-invalid"},
+		{post + "Content-Length: 9\r\n", "{", "400 .*body-unreadable"},
+		{post + "Transfer-Encoding: chunked\r\n", "zz\r\n", "400 .*body-unreadable"},
+		{post + "Transfer-Encoding: chunked\r\nTrailer: a b\r\n", "1\r\n{\r\n0\r\n\r\n", "200 "},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			c := startInMemory(t, time.Hour, func(_ http.ResponseWriter, r *http.Request) {
+				io.Copy(io.Discard, r.Body)
+			}, &log)
+			conn := c.dial(test.start + "Host: a\r\nAuthorization: eve\r\n\r\n" + test.end)
+			response, _ := io.ReadAll(conn)
+			synctest.Sleep(time.Hour)
+			isWanted := regexp.MustCompile("(?s)^HTTP/1.1 " + test.want).Match(response)
+			if !isWanted || strings.Contains(log.String(), "ERROR") {
+				t.Errorf("%q got %q, and logged %s, want %s and no error", test.start, response, &log, test.want)
+			}
+		})
+	}
+}
+
+func TestServiceGetsOnlyTheClientsAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startInMemory(t, time.Hour, func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprint(w, r.Header["X-Forwarded-For"])
+		}, io.Discard)
+		c.with("X-Forwarded-For", "192.0.2.9, 192.0.2.1").want("GET /chat/", "", 200, "[192.0.2.1]")
+	})
 }

@@ -14,10 +14,13 @@ package gateway
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
 	"time"
+
+	"dongne/internal/serve"
 )
 
 const maxCachedTokens = 20_000 // about 3 MB
@@ -90,7 +93,9 @@ func (a authWatcher) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := a.g.transport.RoundTrip(r)
 	if isWrite(r.Method) && r.URL.Host == "auth" {
 		ended := time.Now()
-		if err != nil { // For example, the client has left, but auth may still be working.
+		// After a timeout, auth may still be working. A problem is from the client's body instead,
+		// and auth rejects an incomplete one.
+		if _, isProblem := errors.AsType[serve.Problem](err); err != nil && !isProblem {
 			ended = ended.Add(maxSilence)
 		}
 		a.g.tokens.suspend(ended)

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -161,5 +162,22 @@ func TestCacheIsBounded(t *testing.T) {
 		if got := cache.find(token); got != "anna" || len(cache.byToken) > maxCachedTokens {
 			t.Fatalf("with %d entries, find() = %q, want anna", len(cache.byToken), got)
 		}
+	}
+}
+
+func TestAbandonedLoginKeepsTheCache(t *testing.T) {
+	for _, body := range []string{"{}", "{"} { // The second is incomplete.
+		synctest.Test(t, func(t *testing.T) {
+			c := startInMemory(t, time.Hour, func(http.ResponseWriter, *http.Request) {}, io.Discard)
+			conn := c.dial("POST /auth/login?slow HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n" + body)
+			synctest.Wait()
+			conn.Close()
+			synctest.Sleep(2 * time.Second)
+			c.g.tokens.mu.Lock()
+			defer c.g.tokens.mu.Unlock()
+			if at := c.g.tokens.suspendedAt; at.IsZero() || at.After(time.Now()) {
+				t.Errorf("after the body %s, the cache is suspended until %v, want the past", body, at)
+			}
+		})
 	}
 }

@@ -24,12 +24,13 @@ const KeyFile = "access-key"
 
 var keyPattern = regexp.MustCompile(`^[\w-]{16,}$`)
 
-// A Key is a program's access key. It proves that a client can read the program's data directory.
+// A Key is a random secret in a program's data directory, which the backup omits. The access key
+// proves that a client can read that directory.
 type Key struct{ Secret, Path string }
 
-// OpenKey reads the key in a locked directory. At the first startup, it creates one.
-func OpenKey(dir *journal.Dir) (Key, error) {
-	path := filepath.Join(dir.Path, KeyFile)
+// OpenKey reads the key in the named file of a locked directory. If there is none, it creates one.
+func OpenKey(dir *journal.Dir, name string) (Key, error) {
+	path := filepath.Join(dir.Path, name)
 	data, err := os.ReadFile(path)
 	isEmpty := err == nil && len(data) == 0 // A kill can leave a new file like that.
 	if isEmpty || errors.Is(err, os.ErrNotExist) {
@@ -37,7 +38,7 @@ func OpenKey(dir *journal.Dir) (Key, error) {
 		err = journal.CreateFile(path, data)
 	}
 	if err != nil {
-		return Key{}, fmt.Errorf("cannot read or create the access key in DATA_DIR: %w", err)
+		return Key{}, fmt.Errorf("cannot read or create a key in DATA_DIR: %w", err)
 	}
 	secret := strings.TrimSpace(string(data))
 	if !keyPattern.MatchString(secret) {
@@ -81,9 +82,9 @@ type Access struct {
 const UserHeaderUsage = `
   USER_HEADER      the header in which your proxy names the user (none, so clients need the key)`
 
-// OpenAccess returns the settings USER_HEADER and ADMIN, and the result of [OpenKey].
+// OpenAccess returns the settings USER_HEADER and ADMIN, and the access key.
 func OpenAccess(getenv func(string) string, dir *journal.Dir) (Access, error) {
-	key, err := OpenKey(dir)
+	key, err := OpenKey(dir, KeyFile)
 	return Access{getenv("USER_HEADER"), cmp.Or(getenv("ADMIN"), "admin"), key}, err
 }
 

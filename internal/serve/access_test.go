@@ -126,7 +126,7 @@ func TestExistingKeyIsOnlyRead(t *testing.T) {
 	dir := journal.NewDir(t.TempDir(), discard)
 	path := filepath.Join(dir.Path, KeyFile)
 	must(t, os.WriteFile(path, []byte(secret), 0o400))
-	if key, err := OpenKey(dir); err != nil || key.Secret != secret {
+	if key, err := OpenKey(dir, KeyFile); err != nil || key.Secret != secret {
 		t.Errorf("OpenKey() = %v, %v, want the key in the file", key, err)
 	}
 }
@@ -135,7 +135,7 @@ func TestKeyIsCreatedOnce(t *testing.T) {
 	dir := journal.NewDir(filepath.Join(t.TempDir(), "new"), discard)
 	var keys [2]Key
 	for i := range keys {
-		keys[i], _ = OpenKey(dir)
+		keys[i], _ = OpenKey(dir, KeyFile)
 	}
 	path := filepath.Join(dir.Path, "access-key")
 	stored, err := os.ReadFile(path)
@@ -150,12 +150,12 @@ func TestKeyIsCreatedOnce(t *testing.T) {
 	}
 
 	must(t, os.WriteFile(path, nil, 0o600)) // as after a kill during the first startup
-	if key, err := OpenKey(dir); err != nil || key == keys[0] {
+	if key, err := OpenKey(dir, KeyFile); err != nil || key == keys[0] {
 		t.Errorf("OpenKey(an empty file) = %v, %v, want a new key", key, err)
 	}
 	for _, guessable := range []string{"\n", "secret", strings.Repeat("\x00", 27)} {
 		must(t, os.WriteFile(path, []byte(guessable), 0o600))
-		if _, err := OpenKey(dir); err == nil || !strings.Contains(err.Error(), path) {
+		if _, err := OpenKey(dir, KeyFile); err == nil || !strings.Contains(err.Error(), path) {
 			t.Errorf("OpenKey(%q) = %v, want an error that names the file", guessable, err)
 		}
 	}

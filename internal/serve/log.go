@@ -61,7 +61,8 @@ func (l *logLine) WriteHeader(status int) {
 // because [Until] does.
 //
 // A request keeps its ID if it has a valid one, and otherwise gets a new one. The gateway logs each
-// request that it forwards, so a service behind it omits those without an error.
+// request that it forwards, so a service behind it omits those without an error. It also omits a 4xx
+// for the gateway's own calls, which often expect one.
 func Wrap(log *slog.Logger, dir *journal.Dir, next http.Handler) http.Handler {
 	gated := withGate(dir, next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -101,8 +102,11 @@ func (l *logLine) write(log *slog.Logger, r *http.Request, start time.Time) {
 	level, status := l.level, cmp.Or(l.Status, 200)
 	var cause any
 	if l.err != nil {
-		level, status = slog.LevelInfo, problemOf(l.err).Status
+		status = problemOf(l.err).Status
 		cause = fmt.Sprintf("%.4000v", l.err)
+		if !IsFromGateway(r) || r.Header.Get(ForwardedHeader) != "" {
+			level = slog.LevelInfo
+		}
 		if status >= 500 && !errors.Is(l.err, context.Canceled) { // A client that leaves is no fault.
 			level = slog.LevelError
 		}

@@ -63,3 +63,17 @@ func TestEveryResponseHasAnID(t *testing.T) {
 		}
 	}
 }
+
+func TestRejectionOfTheGatewaysOwnCallIsNotLogged(t *testing.T) {
+	for _, test := range []struct {
+		forwardedFor string
+		status       int
+		wantLine     bool
+	}{{"", 404, false}, {"", 500, true}, {"192.0.2.1", 404, true}} {
+		r := fromGateway(get("/own"))
+		r.Header.Set(ForwardedHeader, test.forwardedFor)
+		if _, log := send(r, returning(Errorf(test.status, "", ""))); (log != "") != test.wantLine {
+			t.Errorf("%+v: the log is %q", test, log)
+		}
+	}
+}
