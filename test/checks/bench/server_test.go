@@ -98,10 +98,15 @@ func (s *server) cpuSeconds() float64 {
 
 // megabytes returns the memory in use. The kind "Rss" counts a shared page once for each process,
 // and "Pss" divides it among them.
-func (s *server) megabytes(kind string) float64 {
+func (s *server) megabytes(kind string) float64 { return s.sumMegabytes("smaps_rollup", kind) }
+
+// peakMegabytes returns the sum of each process's highest "Rss". Unlike samples, it misses no peak.
+func (s *server) peakMegabytes() float64 { return s.sumMegabytes("status", "VmHWM") }
+
+func (s *server) sumMegabytes(file, field string) float64 {
 	kibibytes := 0
-	for _, rollup := range s.readProc("smaps_rollup") {
-		_, rest, _ := strings.Cut(rollup, "\n"+kind+":")
+	for _, text := range s.readProc(file) {
+		_, rest, _ := strings.Cut(text, "\n"+field+":")
 		kibibytes += must(strconv.Atoi(strings.Fields(rest)[0]))
 	}
 	return float64(kibibytes) * 1024 / 1e6
