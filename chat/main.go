@@ -581,7 +581,7 @@ func (a api) listRooms(w http.ResponseWriter, r *http.Request, user string) erro
 	if err != nil {
 		return err
 	}
-	return serve.WriteJSON(w, 200, page)
+	return serve.WritePage(w, page)
 }
 
 func byPosition(x, y listedRoom) int { return cmp.Compare(y.position, x.position) }
@@ -645,7 +645,7 @@ func (a api) listMessages(w http.ResponseWriter, r *http.Request, user string) e
 		return err
 	}
 	slices.Reverse(page.Items)
-	return serve.WriteJSON(w, 200, page)
+	return serve.WritePage(w, page)
 }
 
 // stream sends the user's new rooms and messages as Server-Sent Events.

@@ -656,7 +656,7 @@ func (s *service) search(w http.ResponseWriter, r *http.Request, _ string) error
 	if err != nil {
 		return err
 	}
-	return serve.WriteJSON(w, 200, page)
+	return serve.WritePage(w, page)
 }
 
 // listRegions responds with the regions that have listings.

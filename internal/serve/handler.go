@@ -79,12 +79,16 @@ func WriteJSON(w http.ResponseWriter, status int, value any) error {
 	if err != nil {
 		return err
 	}
+	return writeEncoded(w, status, body)
+}
+
+func writeEncoded(w http.ResponseWriter, status int, body []byte) error {
 	body = append(body, '\n')
 	w.Header().Set("Content-Type", "application/json")
 	// Without a length, the gateway's proxy would flush each part of a long body, as for a stream.
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
-	_, err = w.Write(body)
+	_, err := w.Write(body)
 	return err
 }
 

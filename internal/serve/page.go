@@ -1,6 +1,12 @@
 package serve
 
-import "encoding/json"
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+)
 
 // MaxPageBytes limits the JSON of a page's items, so that a user's long texts cannot make each of
 // their neighbors' requests expensive.
@@ -8,17 +14,17 @@ const MaxPageBytes = 512 << 10
 
 // A Page is a part of a list.
 type Page struct {
-	Items []json.RawMessage `json:"items"`
-	Next  string            `json:"next,omitempty"` // the cursor of the next page
+	Items [][]byte // the JSON of each
+	Next  string   // the cursor of the next page, or empty
 }
 
 // NewPage returns the first items, up to limit and [MaxPageBytes], but at least one. If any are
 // left, it calls cursorAfter with the page's last item. So pass one more than limit if there is one.
 func NewPage[T any](items []T, limit int, cursorAfter func(T) string) (Page, error) {
-	page := Page{Items: []json.RawMessage{}} // never null
+	var page Page
 	size := 0
-	for _, item := range items[:min(limit, len(items))] {
-		data, err := json.Marshal(item)
+	for i := range min(limit, len(items)) {
+		data, err := json.Marshal(&items[i])
 		if err != nil {
 			return Page{}, err
 		}
@@ -32,4 +38,15 @@ func NewPage[T any](items []T, limit int, cursorAfter func(T) string) (Page, err
 		page.Next = cursorAfter(items[count-1])
 	}
 	return page, nil
+}
+
+// WritePage responds with a page. [WriteJSON] would parse each item again, at twice the cost.
+func WritePage(w http.ResponseWriter, page Page) error {
+	end := []byte("]}")
+	if page.Next != "" {
+		next, _ := json.Marshal(page.Next) // A string cannot fail.
+		end = fmt.Appendf(nil, `],"next":%s}`, next)
+	}
+	items := bytes.Join(page.Items, []byte(","))
+	return writeEncoded(w, 200, slices.Concat([]byte(`{"items":[`), items, end))
 }

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"fmt"
+	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -23,9 +24,21 @@ func TestNewPage(t *testing.T) {
 		"a huge one fits": {[]string{half + half + half, "a"}, 9, 1, fmt.Sprint(3 * len(half))},
 	} {
 		got, err := NewPage(test.items, test.limit, func(last string) string { return fmt.Sprint(len(last)) })
-		if len(got.Items) != test.wantCount || got.Items == nil || got.Next != test.wantNext || err != nil {
+		if len(got.Items) != test.wantCount || got.Next != test.wantNext || err != nil {
 			t.Errorf("%s: NewPage() has %d items and the cursor %q, %v, want %d and %q",
 				name, len(got.Items), got.Next, err, test.wantCount, test.wantNext)
+		}
+	}
+}
+
+func TestWritePage(t *testing.T) {
+	for want, page := range map[string]Page{
+		`{"items":[]}`:                  {},
+		`{"items":[1,{}],"next":"\"a"}`: {Items: [][]byte{[]byte("1"), []byte("{}")}, Next: `"a`},
+	} {
+		w := httptest.NewRecorder()
+		if err := WritePage(w, page); w.Body.String() != want+"\n" || err != nil {
+			t.Errorf("WritePage() wrote %s, %v, want %s", w.Body, err, want)
 		}
 	}
 }
