@@ -58,41 +58,12 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 	// The extra second lets a stalled body fail first, because that is not the service's fault.
 	silence := time.AfterFunc(maxSilence+time.Second, func() { cancel(os.ErrDeadlineExceeded) })
 	defer silence.Stop()
-	id := serve.RequestID(ctx)
+	log := g.Log.With("request_id", serve.RequestID(ctx))
 	var failure error
 	proxy := &httputil.ReverseProxy{
 		// With Director instead of Rewrite, a client could remove the user by sending
 		// "Connection: X-User". See the documentation of httputil.ReverseProxy.
-		Rewrite: func(request *httputil.ProxyRequest) {
-			request.SetURL(&url.URL{Scheme: "http", Host: service})
-			for name := range request.Out.Header {
-				if userHeader.MatchString(name) {
-					delete(request.Out.Header, name)
-				}
-			}
-			if service != "auth" { // With the token, a service could act as the user elsewhere.
-				request.Out.Header.Del("Authorization")
-			}
-			request.Out.Header.Set("X-User", user)
-			request.Out.Header.Set(serve.RequestIDHeader, id)
-			request.Out.Header.Set(serve.ForwardedHeader, g.proxies.ClientAddr(r).String())
-			request.Out.Trailer = nil // The transport would fail for an invalid name.
-			// ReverseProxy would drop a malformed parameter, and ?q=50% would find everything.
-			request.Out.URL.RawQuery = r.URL.RawQuery
-			// After a HEAD of a stream, the service's handler may still run. The next request on
-			// that connection would wait for it, so do not reuse the connection.
-			request.Out.Close = r.Method == "HEAD"
-			// The transport reads once more after the body's end. If a fast response has started
-			// by then, net/http has closed the body, and that error would cut the response off.
-			if r.ContentLength > 0 {
-				request.Out.Body = io.NopCloser(io.LimitReader(request.Out.Body, r.ContentLength))
-			}
-			// A body that breaks off ends the wait for the service. Only writes have a rate limit,
-			// so a read must not be able to do that.
-			if !isWrite(r.Method) {
-				request.Out.Body, request.Out.ContentLength = nil, 0
-			}
-		},
+		Rewrite: func(request *httputil.ProxyRequest) { g.rewrite(request, service, user) },
 		ModifyResponse: func(response *http.Response) error {
 			silence.Stop()
 			response.Header.Del("X-Auth-Valid") // It would show how often other users log out.
@@ -113,12 +84,45 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
 			failure = errors.Join(err, ErrServiceDown) // A problem in err takes precedence.
 		},
-		ErrorLog:   slog.NewLogLogger(g.Log.With("request_id", id).Handler(), slog.LevelWarn),
+		ErrorLog:   slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 		Transport:  g.Client.Transport,
 		BufferPool: g.buffers,
 	}
 	http.StripPrefix("/"+service, proxy).ServeHTTP(w, r.WithContext(ctx))
 	return failure
+}
+
+// rewrite turns a client's request into the one that a service gets.
+func (g *Gateway) rewrite(request *httputil.ProxyRequest, service, user string) {
+	in, out := request.In, request.Out
+	request.SetURL(&url.URL{Scheme: "http", Host: service})
+	for name := range out.Header {
+		if userHeader.MatchString(name) {
+			delete(out.Header, name)
+		}
+	}
+	if service != "auth" { // With the token, a service could act as the user elsewhere.
+		out.Header.Del("Authorization")
+	}
+	out.Header.Set("X-User", user)
+	out.Header.Set(serve.RequestIDHeader, serve.RequestID(in.Context()))
+	out.Header.Set(serve.ForwardedHeader, g.proxies.ClientAddr(in).String())
+	out.Trailer = nil // The transport would fail for an invalid name.
+	// ReverseProxy would drop a malformed parameter, and ?q=50% would find everything.
+	out.URL.RawQuery = in.URL.RawQuery
+	// After a HEAD of a stream, the service's handler may still run. The next request on
+	// that connection would wait for it, so do not reuse the connection.
+	out.Close = in.Method == "HEAD"
+	// The transport reads once more after the body's end. If a fast response has started
+	// by then, net/http has closed the body, and that error would cut the response off.
+	if in.ContentLength > 0 {
+		out.Body = io.NopCloser(io.LimitReader(out.Body, in.ContentLength))
+	}
+	// A body that breaks off ends the wait for the service. Only writes have a rate limit,
+	// so a read must not be able to do that.
+	if !isWrite(in.Method) {
+		out.Body, out.ContentLength = nil, 0
+	}
 }
 
 // A timedBody runs a timer only while it waits for the service, so a slow client does not count.
