@@ -144,11 +144,12 @@ type service struct {
 	mu          sync.Mutex // guards the fields below
 	journal     *journal.Journal[record]
 	users       map[string]*user
-	sessions    map[string][]*session     // by user, least recently refreshed first
-	guesses     map[string][]netip.Prefix // by login or session ID: where each came from, until windowEnd
-	windowEnd   time.Time
-	revoked     int // the number of sessions that have ended early; see withSession
-	invitations int // the generation of the valid ones
+	sessions    map[string][]*session // by user, least recently refreshed first
+	revoked     int                   // the number of sessions that have ended early; see withSession
+	invitations int                   // the generation of the valid ones
+
+	guesses   map[string][]netip.Prefix // their networks, by login or session ID, until windowEnd
+	windowEnd time.Time
 
 	// Only setUpAdmin reads these.
 	firstLogin  string // of the first user in the journal
@@ -347,7 +348,7 @@ func (s *service) userOrDecoy(login string) *user {
 }
 
 // checkPassword returns the user if the password is correct. A wrong one counts against counter,
-// which is a login or a session ID.
+// which is a login or a session ID, and against the network that it came from.
 func (s *service) checkPassword(counter, login, password string, from netip.Prefix) (*user, error) {
 	if !loginPattern.MatchString(login) {
 		return nil, errCredentials
@@ -503,9 +504,10 @@ func (s *service) logIn(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.ReadJSON(r, &body); err != nil {
 		return err
 	}
+	login, from := normalizeLogin(body.Login), s.proxies.ClientNetwork(r)
 	var opened *session
 	err := s.limitHashing(func() (err error) {
-		opened, err = s.openSession(normalizeLogin(body.Login), body.Password, s.proxies.ClientNetwork(r))
+		opened, err = s.openSession(login, body.Password, from)
 		return err
 	})
 	if errors.Is(err, errCredentials) {
@@ -788,11 +790,14 @@ func openService(dir *journal.Dir, admin string) (*service, error) {
 		return nil, err
 	}
 	stored, err := serve.OpenKey(dir, "signing-key")
+	if err != nil {
+		return nil, err
+	}
 	seed := sha256.Sum256([]byte(stored.Secret))
 	s.key = ed25519.NewKeyFromSeed(seed[:])
 	s.keyID = fmt.Sprintf("%.8x", s.key.Public())
 	s.accessPrefix = base64URL.EncodeToString([]byte(`{"alg":"EdDSA","kid":"`+s.keyID+`"}`)) + "."
-	return s, err
+	return s, nil
 }
 
 // setUpAdmin creates the administrator if there is a password. It promotes an existing user only if
