@@ -36,6 +36,7 @@ const (
 	withQueue     = "c8722a4f" // added the queue of audit lines, and follows the saved indexes of logs
 	withSwitches  = "a35f3dc5" // added the journal of the kill switches
 	withEtcd      = "adaa3ae3" // added pay's keys in etcd, and the last line of a moved journal
+	withDocuments = "eb960098" // added a sale's listing, revoked invitations and the file signing-key
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
@@ -364,5 +365,21 @@ func TestShopStoredSwitches(t *testing.T) {
 	for data, backup := range map[string]string{"/data": "/backup", "/restored": "/new"} {
 		p := startShop(t, "DATA_DIR="+dir+data, "BACKUP="+dir+backup)
 		p.Client(t).Get("/health").WantText(`"switched_off":["pay"]`)
+	}
+}
+
+// The administrator revoked all invitations once. The last line of the sales was removed, as if the
+// shop had crashed after bo paid for anna:bike.
+func TestShopStoredListingAndSigningKey(t *testing.T) {
+	m := ownedModule{t, unpackStored(t, "gateway", withDocuments)}
+	c := startShop(t, "DATA_DIR="+m.dir).Client(t)
+	c.Get("/auth/.well-known/jwks.json").WantText("z_m_ImMxDmp5sR_w-iT01n4RE5HcPSee638KXvqkZts")
+	c.Bearer(gatewayToken(c, "bo")).Get("/shop/sales").WantText("anna:bike")
+	if sales := m.read("shop/journal"); strings.Count(sales, "Seven gears.") != 2 {
+		t.Errorf("the sales are %s, want the description in the open and in the sold record", sales)
+	}
+	c.Bearer(gatewayToken(c, "admin")).Delete("/auth/invitations").Want(204)
+	if users := m.read("auth/journal"); !strings.Contains(users, `{"Invitations":2}`) {
+		t.Errorf("auth's journal is %s, want the second generation of invitations", users)
 	}
 }
