@@ -121,6 +121,9 @@ func valueDiff(path string, got, want any, byType []string) string {
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(got)) {
 			field, ok := want.(map[string]any)[name]
+			if !ok && name == "version" {
+				continue // Only the small search gives a listing one.
+			}
 			if !ok {
 				return fmt.Sprintf("the full service has no %s.%s", path, name)
 			}

@@ -15,6 +15,8 @@ import (
 func TestOperationIDsMatchFullServices(t *testing.T) {
 	exceptions := map[string]string{
 		"pay POST /transfers":                 "createTransfer",    // as released
+		"auth POST /invitations":              "addInvitation",     // has other fields
+		"auth DELETE /invitations":            "revokeInvitations", // only in the small auth
 		"pay GET /accounts/{account}/entries": "listEntries",       // as released
 		"logs GET /search":                    "searchLogs",        // the small search has "search"
 		"auth GET /authz/users/{user}":        "getBan",            // only for the shop
