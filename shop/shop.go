@@ -302,8 +302,9 @@ func (s *shop) sell(ctx context.Context, buyer string, seen purchaseOrder) error
 		return err
 	}
 
-	opened := sale{Listing: id, Seller: seller, Buyer: buyer, Price: price, Key: rand.Text(),
-		Title: listing.Title, Time: time.Now().UTC(), Document: document}
+	opened := sale{Listing: id, Seller: seller, Buyer: buyer,
+		Price: price, Key: rand.Text(), Document: document,
+		Title: listing.Title, Time: time.Now().UTC()}
 	if err := s.store(opened, saleOpen); err != nil {
 		return err
 	}
@@ -350,14 +351,12 @@ func (s *shop) finishSale(ctx context.Context, id string) error {
 	return s.store(open, saleSold)
 }
 
-// finishOpenSales continues each sale that a failure has interrupted.
-func (s *shop) finishOpenSales() {
+// retrySales continues each sale that a failure has interrupted.
+func (s *shop) retrySales() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for id := range s.sales {
-		if err := s.finishSale(context.Background(), id); err != nil {
-			s.log.Error("a sale is still open", "listing", id, "error", err)
-		}
+	for listing := range s.sales {
+		s.finishSale(context.Background(), listing) // The log has the first failure already.
 	}
 }
 
@@ -440,8 +439,12 @@ func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 	if err != nil {
 		return err
 	}
-	s.finishOpenSales()
-	g.Repeat(s.finishOpenSales)
+	for id := range s.sales {
+		if err := s.finishSale(ctx, id); err != nil {
+			s.log.Error("a sale is still open", "listing", id, "error", err)
+		}
+	}
+	g.Repeat(s.retrySales)
 	s.log.Info("the shop is open", "cash_account", cash)
 
 	// Add routes that need no login here, such as a front end's files.

@@ -70,8 +70,7 @@ func TestShopStartsFromEveryPrefixOfItsBackup(t *testing.T) {
 		s.restore("prefix")
 		sold := 0
 		for n := range buyers {
-			c := clients[n]
-			c.URL = s.gateway.URL()
+			c := s.as(fmt.Sprint("buyer", n))
 			own := decode[struct{ Items []struct{ Listing string } }](c.Get("/shop/sales")).Items
 			for _, sale := range own {
 				c.Get("/search/documents/" + sale.Listing).Want(404)
@@ -80,7 +79,7 @@ func TestShopStartsFromEveryPrefixOfItsBackup(t *testing.T) {
 				WantText(fmt.Sprintf(`"%d"`, 100_000-1000*len(own)))
 			sold += len(own)
 		}
-		admin.URL = s.gateway.URL()
+		admin = s.as("admin")
 		admin.Get("/pay/accounts/acct_anna:KRW").WantText(fmt.Sprintf(`"%d"`, 1000*sold))
 		left := strings.Count(admin.Get("/search/search?q=bike&limit=100").Want(200).Body, `"anna:`)
 		if left+sold != listings {
@@ -128,7 +127,7 @@ func TestShopStopsWhileItsBackupsDiskIsFull(t *testing.T) {
 	s := deployShop(t)
 	s.gateway.End(t)
 	mountSmallDisk(t, filepath.Join(s.gateway.Dir, "disk"))
-	s.gateway.Start(t)
+	s.beginNewBackup()
 	s.trade()
 	admin := s.as("admin") // On a full disk, the shop may stop before a login.
 	s.try("cat /dev/zero >disk/filler")
@@ -188,7 +187,7 @@ func TestShopBackupSyncsInOrder(t *testing.T) {
 	t.Parallel()
 	s := deployShop(t)
 	s.gateway.End(t)
-	s.run("rm " + liveBackup)
+	s.run(s.block("mv /mnt/backup"))
 	gateway := s.gateway.Binary
 	s.gateway.Env = append(s.gateway.Env, "PATH="+os.Getenv("PATH"))
 	s.gateway.Binary = "strace"

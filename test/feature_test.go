@@ -103,7 +103,8 @@ func TestShopOwnFileMovesUnderTheBackup(t *testing.T) {
 	m := newOwnedModule(t)
 	m.addFavorites()
 	m.useStoredShop(release0130)
-	m.run("mv data/live/favorites/journal data/live/shop/favorites && rm -r data/live/favorites data/live/backup-id backup", 0, "")
+	m.run("mv data/live/favorites/journal data/live/shop/favorites && rm -r data/live/favorites", 0, "")
+	m.run("rm backup data/live/backup-id", 0, "")
 
 	move := regexp.MustCompile("mkdir data/live/favorites[^`]*").FindString(readSource(t, "docs/upgrade.md"))
 	m.run(move, 0, "")
@@ -197,6 +198,7 @@ func TestShopFeatureSurvivesMistakes(t *testing.T) {
 	// This is the manual's way to rename the journal.
 	p.End(t)
 	m.edit("shop/shop.go", sourceEdit{`"favorites"`, `"likes"`})
-	m.do("mv data/live/favorites/journal data/live/likes/ && rm -r data/live/favorites data/live/backup-id && mv backup old")
+	m.do("mv data/live/favorites/journal data/live/likes/ && rm -r data/live/favorites")
+	m.do("mv backup old && rm data/live/backup-id")
 	wantFavorites(t, m.startWithBackup(), "anna", `["bo:1"]`)
 }

@@ -42,8 +42,8 @@ func TestGatewayNamesTheUser(t *testing.T) {
 	anna.Get("/search/search?q=50%").WantProblem(400, "query-invalid")
 	anna.Post("/chat/rooms", `{"kind":"group"}`, "Connection", "X-User", "Host", "shop.example").
 		Want(201).WantText(`"owner":"anna"`)
-	anna.Get("/chat/rooms", "Cookie", strings.Repeat("a", 30<<10)).Want(200)
-	anna.Get("/chat/rooms", "Cookie", strings.Repeat("a", 48<<10)).Want(431)
+	anna.Get("/chat/rooms", "Cookie", strings.Repeat("a", 32<<10)).Want(200)
+	anna.Get("/chat/rooms", "Cookie", strings.Repeat("a", 80<<10)).Want(431)
 
 	annas := anna.Stream("/chat/stream")
 	admins := c.Bearer(gatewayToken(c, "admin")).Stream("/chat/stream")

@@ -115,6 +115,7 @@ func TestPaidFeatureRetries(t *testing.T) {
 	p.Start(t)
 	check()
 	m.restoreAndStart(p)
+	anna.token, bo.token = gatewayToken(p.Client(t), "anna"), gatewayToken(p.Client(t), "bo")
 	check()
 }
 

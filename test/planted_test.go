@@ -84,8 +84,8 @@ var chatBugs = []plantedBug{{
 	isChecked: true,
 }, {
 	name:      "history skips a message between pages",
-	old:       "result.Next = result.Items[0].ID",
-	new:       "result.Next = all[end-limit-1].ID",
+	old:       "return oldest.ID",
+	new:       "return latest[len(latest)-1].ID",
 	test:      "TestManyMessages",
 	isChecked: true,
 }}

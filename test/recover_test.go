@@ -120,7 +120,8 @@ func TestShopLinesArePutBackFromAStaleBackup(t *testing.T) {
 	s.trade()
 	s.gateway.End(t)
 	live := s.gateway.Env
-	s.gateway.Env = append(live, "BACKUP=")
+	s.run("cp disk/shop elsewhere")
+	s.gateway.Env = append(live, "BACKUP=elsewhere")
 	s.gateway.Start(t)
 	s.trade()
 	s.gateway.End(t)
@@ -158,7 +159,8 @@ func TestShopGapInTheMiddleIsNotPutBack(t *testing.T) {
 	s.trade()
 	s.gateway.End(t)
 	backedUp, live := s.read(users), s.gateway.Env
-	s.gateway.Env = append(live, "BACKUP=")
+	s.run("cp disk/shop elsewhere")
+	s.gateway.Env = append(live, "BACKUP=elsewhere")
 	s.gateway.Start(t)
 	s.as("dee")
 	gapEnd := len(s.read(users))
@@ -188,7 +190,8 @@ func TestShopLostEndIsNotPutBack(t *testing.T) {
 	s.trade()
 	s.gateway.End(t)
 	backedUp, live := s.read(liveLedger), s.gateway.Env
-	s.gateway.Env = append(live, "BACKUP=")
+	s.run("cp disk/shop elsewhere")
+	s.gateway.Env = append(live, "BACKUP=elsewhere")
 	s.gateway.Start(t)
 	s.trade()
 	s.gateway.End(t)

@@ -1,12 +1,13 @@
 // This file limits the open connections and requests, which cost memory and files before any login.
 //
 // A connection is busy while it has an admitted request, and is otherwise idle, even if it is
-// sending a header. An idle connection is closed to make room for a newer one, so those can never
-// keep a client out. A request over a limit is rejected, because it would cost as much if it waited.
+// sending a header. An idle connection is closed to make room for a newer one, so a client gains
+// nothing by holding many. A request over a limit is rejected, because waiting would cost as much.
 
 package gateway
 
 import (
+	"container/list"
 	"context"
 	"math"
 	"net"
@@ -19,8 +20,12 @@ import (
 )
 
 const (
-	maxIdleConns      = 1000
-	maxOpenPerAddress = 500 // requests with IsGuarded; an open page needs up to five
+	maxIdleConns = 1000
+
+	// These apply with IsGuarded. Otherwise all clients may have the address of a proxy.
+	maxOpenPerAddress     = 300 // requests; an open page needs up to five
+	maxGuardedHeaderBytes = 8 << 10
+	maxGuardedHeaderLines = 100
 )
 
 // readFileShare returns a fifth of the process's limit on open files. Idle and busy connections get
@@ -36,10 +41,10 @@ type connections struct {
 	maxIdle, maxRequests, maxPerNetwork int
 
 	mu        sync.Mutex
-	clock     int                  // counts how often a connection has become idle
-	idleSince map[net.Conn]int     // on that clock
-	byNetwork map[netip.Prefix]int // the number of open requests
-	requests  int                  // the sum of those
+	idle      list.List                  // of net.Conn, the oldest first
+	elements  map[net.Conn]*list.Element // of that list
+	byNetwork map[netip.Prefix]int       // the number of open requests
+	requests  int                        // the sum of those
 }
 
 type connKey struct{}
@@ -50,10 +55,11 @@ func (g *Gateway) limitConnections(server *http.Server) {
 		maxIdle:       min(maxIdleConns, g.fileShare),
 		maxRequests:   g.fileShare,
 		maxPerNetwork: g.fileShare,
-		idleSince:     map[net.Conn]int{},
+		elements:      map[net.Conn]*list.Element{},
 		byNetwork:     map[netip.Prefix]int{},
 	}
-	if g.IsGuarded { // Otherwise all clients may have the address of a proxy.
+	if g.IsGuarded {
+		server.MaxHeaderBytes, server.MaxHeaderValueCount = maxGuardedHeaderBytes, maxGuardedHeaderLines
 		c.maxPerNetwork = min(maxOpenPerAddress, g.fileShare/2)
 	}
 	server.ConnState = c.track
@@ -64,6 +70,7 @@ func (g *Gateway) limitConnections(server *http.Server) {
 	server.Handler = serve.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		conn, network := r.Context().Value(connKey{}).(net.Conn), g.proxies.ClientNetwork(r)
 		if err := c.startRequest(conn, network); err != nil {
+			clear(r.Header) // net/http keeps the request for a while, outside all limits.
 			w.Header().Set("Retry-After", "1")
 			w.Header().Set("Connection", "close") // Otherwise net/http would wait for the body first.
 			return err
@@ -82,26 +89,26 @@ func (c *connections) track(conn net.Conn, state http.ConnState) {
 	case http.StateNew:
 		c.addIdle(conn)
 	case http.StateClosed:
-		delete(c.idleSince, conn)
+		c.removeIdle(conn)
 	}
 }
 
 // addIdle closes the connection that has been idle longest, if there are too many. The caller
 // holds mu.
 func (c *connections) addIdle(conn net.Conn) {
-	c.clock++
-	c.idleSince[conn] = c.clock
-	if len(c.idleSince) <= c.maxIdle {
-		return
+	c.elements[conn] = c.idle.PushBack(conn)
+	if c.idle.Len() > c.maxIdle {
+		oldest := c.idle.Front().Value.(net.Conn)
+		c.removeIdle(oldest)
+		oldest.Close()
 	}
-	oldest := conn
-	for other, since := range c.idleSince {
-		if since < c.idleSince[oldest] {
-			oldest = other
-		}
+}
+
+func (c *connections) removeIdle(conn net.Conn) {
+	if element := c.elements[conn]; element != nil {
+		c.idle.Remove(element)
+		delete(c.elements, conn)
 	}
-	delete(c.idleSince, oldest)
-	oldest.Close()
 }
 
 func (c *connections) startRequest(conn net.Conn, network netip.Prefix) error {
@@ -115,7 +122,7 @@ func (c *connections) startRequest(conn net.Conn, network netip.Prefix) error {
 	}
 	c.requests++
 	c.byNetwork[network]++
-	delete(c.idleSince, conn)
+	c.removeIdle(conn)
 	return nil
 }
 

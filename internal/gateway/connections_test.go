@@ -133,9 +133,9 @@ func TestNeighborsBehindOneAddressNoticeNoLimit(t *testing.T) {
 
 func TestLargeHeaderIsRejected(t *testing.T) {
 	for header, want := range map[string]string{
-		"Cookie: " + strings.Repeat("a", 30<<10) + "\r\n": "200",
-		"Cookie: " + strings.Repeat("a", 40<<10) + "\r\n": "431",
-		strings.Repeat("A: a\r\n", maxHeaderLines):        "431",
+		"Cookie: " + strings.Repeat("a", maxGuardedHeaderBytes) + "\r\n":   "200",
+		"Cookie: " + strings.Repeat("a", 2*maxGuardedHeaderBytes) + "\r\n": "431",
+		strings.Repeat("A: a\r\n", maxGuardedHeaderLines):                  "431",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := startInMemory(t, time.Hour, func(http.ResponseWriter, *http.Request) {}, io.Discard)

@@ -34,8 +34,7 @@ import (
 )
 
 const (
-	maxHeaderBytes = 32 << 10
-	maxHeaderLines = 100
+	maxHeaderBytes = 64 << 10 // Other programs on localhost can add large cookies.
 	repeatInterval = 5 * time.Second
 )
 
@@ -167,10 +166,9 @@ func (g *Gateway) Run(
 // serve handles requests until the gateway stops, lets the open ones finish, and returns the cause.
 func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 	server := &http.Server{
-		Handler:             withBodyLimit(mux),
-		MaxHeaderBytes:      maxHeaderBytes,
-		MaxHeaderValueCount: maxHeaderLines,
-		WriteTimeout:        time.Hour, // It also applies to streams, so it exceeds the life of a token.
+		Handler:        withBodyLimit(mux),
+		MaxHeaderBytes: maxHeaderBytes,
+		WriteTimeout:   time.Hour, // It also applies to streams, so it exceeds the life of a token.
 	}
 	g.limitConnections(server)
 	var background sync.WaitGroup

@@ -50,6 +50,7 @@ func TestManyStreamsBlockNoOne(t *testing.T) {
 		streams := map[string]*http.Response{}
 		for i := range users {
 			user := fmt.Sprint("user", i)
+			c := c.with("X-Forwarded-For", fmt.Sprint("192.0.2.", i%250))
 			stream := c.with("Authorization", user).send("GET /chat/stream", "")
 			defer stream.Body.Close()
 			if stream.StatusCode != 200 {

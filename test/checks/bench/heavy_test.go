@@ -37,7 +37,7 @@ func heavyLoads() []heavyLoad {
 		{"abandoned-reads", (*heavyClient).abandonReads, usual, scaled[int64](100, 1)},
 		{"large-rooms", (*heavyClient).createRooms, twoBursts, scaled[int64](200, 2)},
 		{"large-listings", (*heavyClient).putListings, untilQuota, scaled[int64](255, 1)},
-		{"unfinished-requests", (*heavyClient).stallRequests, usual, scaled[int64](500, 1)},
+		{"unfinished-requests", (*heavyClient).stallRequests, usual, scaled[int64](300, 1)},
 		{"idle-connections", (*heavyClient).holdConnections, usual, scaled[int64](2000, 1)},
 		{"unread-streams", (*heavyClient).ignoreStreams, usual, scaled[int64](16, 1)},
 		{"wrong-passwords", (*heavyClient).guessPasswords, usual, scaled[int64](50, 1)},
@@ -187,7 +187,7 @@ func (h *heavyClient) putListings(ctx context.Context) {
 func (h *heavyClient) stallRequests(ctx context.Context) {
 	start := h.startOf("POST /auth/oauth2/token") + "Content-Length: 100\r\nExpect: 100-continue\r\n"
 	for n := range 90 {
-		start += fmt.Sprintf("X-%02d: %s\r\n", n, strings.Repeat("a", 348))
+		start += fmt.Sprintf("X-%02d: %s\r\n", n, strings.Repeat("a", 120))
 	}
 	h.repeat(ctx, heavyWorkers, func(*client, int) {
 		go hold(h.open(ctx, start))
