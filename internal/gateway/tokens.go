@@ -93,8 +93,8 @@ func (a authWatcher) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := a.g.transport.RoundTrip(r)
 	if isWrite(r.Method) && r.URL.Host == "auth" {
 		ended := time.Now()
-		// After a timeout, auth may still be working. A problem is from the client's body instead,
-		// and auth rejects an incomplete one.
+		// After a timeout, auth may still be working. A problem means that the client's body is
+		// incomplete instead, which must not let a stranger turn the cache off.
 		if _, isProblem := errors.AsType[serve.Problem](err); err != nil && !isProblem {
 			ended = ended.Add(maxSilence)
 		}

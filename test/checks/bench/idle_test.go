@@ -74,6 +74,7 @@ func showPage(ctx context.Context, s *system, conn *client, user int) {
 	request := must(http.NewRequestWithContext(ctx, "GET", "http://"+s.addr+"/chat/stream", nil))
 	name, value, _ := strings.Cut(strings.TrimSpace(s.token(conn, user)), ": ")
 	request.Header.Set(name, value)
+	request.Header.Set("X-Forwarded-For", fmt.Sprint("192.0.2.", user)) // An address has a limit.
 	stream := must(http.DefaultClient.Do(request))
 	defer stream.Body.Close()
 	beats := user // Pages do not stay in step.
