@@ -143,6 +143,11 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 	if err := shop.CheckData(config.DataDir); err != nil {
 		return err
 	}
+	if flags.isDemo {
+		if err := shop.CheckDemo(config.DataDir); err != nil {
+			return err
+		}
+	}
 	slog.SetDefault(g.Log) // The client in net/http prints its warnings there.
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.

@@ -4,15 +4,34 @@ package shop
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
+	"strings"
 
 	"dongne/internal/journal"
 )
 
+// CheckDemo fails unless the ledger is empty or a demo's, because any other can have real money. Call
+// it before the services start, or the demo's settings could replace a real shop's administrator.
+func CheckDemo(dataDir string) error {
+	path := filepath.Join(dataDir, "pay", "journal")
+	hasPlayMoney := false
+	end, err := journal.Read(path, math.MaxInt64, func(record map[string]any) {
+		account, _ := record["account"].(map[string]any)
+		id, _ := account["id"].(string)
+		hasPlayMoney = hasPlayMoney || (account["kind"] == "asset" && strings.HasPrefix(id, "play-money"))
+	})
+	if hasPlayMoney || end == 0 { // Pay reports any damage before the first record.
+		return nil
+	}
+	return errors.Join(err, fmt.Errorf("the ledger in %s is not a demo's, and play money must not "+
+		"become real; choose another DATA_DIR", dataDir))
+}
+
 // openCash returns the asset account from which deposits come. Its name shows whether the ledger's
-// money is real, so openCash fails if the ledger has the other one. A demo starts only on its own
-// ledger or on an empty one, because any other can have real money under any name.
+// money is real, so openCash fails if the ledger has the other one.
 func (s *shop) openCash(ctx context.Context, isDemo bool) (id string, err error) {
 	own, other, otherFlag := "shop-cash", "play-money", "-demo"
 	if isDemo {
@@ -31,10 +50,6 @@ func (s *shop) openCash(ctx context.Context, isDemo bool) (id string, err error)
 	}
 	if err != nil || hasOwn {
 		return id, err
-	}
-	if isDemo && journal.FileSize(filepath.Join(s.gateway.DataDir, "pay", "journal")) > 0 {
-		return "", fmt.Errorf("the ledger in %s is not a demo's, and play money must not become "+
-			"real; choose another DATA_DIR", s.gateway.DataDir)
 	}
 	body := fmt.Sprintf(`{"id":%q,"currency":%q,"kind":"asset"}`, id, currency)
 	return id, s.callAs(ctx, s.admin, "pay", "POST /accounts", own, body, nil)

@@ -34,9 +34,10 @@ func TestSystem(t *testing.T) {
 	}
 	addAccount(t, s.dataDir, 0, "play-money", "liability")
 	addAccount(t, s.dataDir, 1, "shop-cash", "liability")
-	wantNoStart(t, s) // The ledger is not a demo's.
+	wantError(t, CheckDemo(s.dataDir), "not a demo's")
 	// A user has the IDs of both cash accounts. That must not hide a demo from a start with -shop.
 	addAccount(t, s.dataDir, 2, "play-money-2", "asset")
+	must(t, CheckDemo(s.dataDir))
 	step("samples", testSamples)
 	step("samples again", testSamplesAfterRestart)
 	step("demo", testDemo)
@@ -556,7 +557,8 @@ func TestNoServiceIsCalledAfterAFailedWrite(t *testing.T) {
 		fmt.Fprint(w, bike)
 	})
 	must(t, os.Remove(salesPath(s.gateway.DataDir)))
-	wantError(t, s.sell(t.Context(), "bo", purchaseOrder{Listing: "anna:1", Price: 1000}), "changed while in use")
+	err := s.sell(t.Context(), "bo", purchaseOrder{Listing: "anna:1", Price: 1000})
+	wantError(t, err, "changed while in use")
 	if slices.Contains(calls, "POST /transfers") {
 		t.Errorf("the shop sent %q, want no transfer", calls)
 	}

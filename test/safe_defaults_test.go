@@ -62,21 +62,25 @@ func TestDemoHasItsOwnLedger(t *testing.T) {
 	payKey(admin, 1).Post("/pay/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`).Want(201)
 	p.End(t)
 
+	files := Process{Binary: "find", Dir: p.Dir}
+	checksums := strings.Fields("data/dongne -type f -exec cksum {} +")
+	before := files.MustRun(t, checksums...)
+	slip := Process{Binary: p.Binary, Dir: p.Dir, Env: append(p.Env, "DATA_DIR=data/dongne", "ADMIN=bo")}
+	wantExit(t, slip.Run(t, "-demo"), "is not a demo's")
+
 	p.Args = []string{"-demo"}
-	p.Start(t)
-	anna := p.Client(t).Bearer(gatewayToken(p.Client(t), "anna"))
-	anna.Post("/shop/wallet", nil).Want(204)
-	p.End(t)
+	for range 2 {
+		p.Start(t)
+		anna := p.Client(t).Bearer(gatewayToken(p.Client(t), "anna"))
+		anna.Post("/shop/wallet", nil).Want(204)
+		anna.Get("/pay/accounts/acct_anna:KRW").WantText(`"100000"`)
+		p.End(t)
+	}
+	if after := files.MustRun(t, checksums...); after != before {
+		t.Errorf("the demo has changed the real files from\n%s to\n%s", before, after)
+	}
 	p.Args = []string{"-shop"}
 	p.Start(t)
-	p.End(t)
-
-	ledger := ownedModule{t, p.Dir}.read("data/dongne/pay/journal")
-	if strings.Contains(ledger, "play-money") || strings.Contains(ledger, "anna") {
-		t.Errorf("the real ledger has %s, want nothing of the demo", ledger)
-	}
-	p.Env = append(p.Env, "DATA_DIR=data/dongne")
-	wantExit(t, p.Run(t, "-demo"), "play money must not become real")
 }
 
 func TestFirstStartReportsOnlyAMissingAdministrator(t *testing.T) {

@@ -240,7 +240,7 @@ func logInVia(url, peer, forwarded, login string) int {
 
 func TestAdminFunctionHidesItsToken(t *testing.T) {
 	p := startShop(t)
-	script := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(readSource(t, "docs/administer.md"))[1]
+	script := pageBlocks(t, "administer.md", "Administer the shop", "sh")
 	script = strings.ReplaceAll(script, "localhost:8080", p.Addr())
 	const spy = `curl() { echo "$@" >>arguments; command curl "$@"; }` + "\n"
 	for _, name := range []string{"bash", "zsh"} {

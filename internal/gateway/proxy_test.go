@@ -160,6 +160,8 @@ func TestOnlyPrivateStreamsNeedAToken(t *testing.T) {
 	}
 }
 
+const asEve = "Host: a\r\nAuthorization: eve\r\n"
+
 func TestAbandonedRequestCountsUntilItsServiceResponds(t *testing.T) {
 	for _, header := range []string{"", "Content-Length: 1\r\n"} { // The body never arrives.
 		synctest.Test(t, func(t *testing.T) {
@@ -170,7 +172,7 @@ func TestAbandonedRequestCountsUntilItsServiceResponds(t *testing.T) {
 				<-resume
 			}, io.Discard)
 			for range 3 * maxSlots {
-				conn := c.dial("GET /chat/rooms HTTP/1.1\r\nHost: a\r\nAuthorization: eve\r\n" + header + "\r\n")
+				conn := c.dial("GET /chat/rooms HTTP/1.1\r\n" + asEve + header + "\r\n")
 				synctest.Wait()
 				conn.Close()
 				synctest.Wait()
@@ -205,7 +207,7 @@ func TestUnreadStreamEnds(t *testing.T) {
 				time.Sleep(time.Second) // The client reads the response's start first.
 				io.Copy(out, rand.Reader)
 			}, io.Discard)
-			conn := c.dial("GET /chat/stream HTTP/1.1\r\nHost: a\r\nAuthorization: eve\r\n" + test.header + "\r\n")
+			conn := c.dial("GET /chat/stream HTTP/1.1\r\n" + asEve + test.header + "\r\n")
 			isOpen(conn)
 			synctest.Sleep(recheckInterval + time.Second)
 			if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
@@ -229,12 +231,13 @@ func TestClientsFaultIsNotAServicesFault(t *testing.T) {
 			c := startInMemory(t, time.Hour, func(_ http.ResponseWriter, r *http.Request) {
 				io.Copy(io.Discard, r.Body)
 			}, &log)
-			conn := c.dial(test.start + "Host: a\r\nAuthorization: eve\r\n\r\n" + test.end)
+			conn := c.dial(test.start + asEve + "\r\n" + test.end)
 			response, _ := io.ReadAll(conn)
 			synctest.Sleep(time.Hour)
 			isWanted := regexp.MustCompile("(?s)^HTTP/1.1 " + test.want).Match(response)
 			if !isWanted || strings.Contains(log.String(), "ERROR") {
-				t.Errorf("%q got %q, and logged %s, want %s and no error", test.start, response, &log, test.want)
+				t.Errorf("%q got %q, and logged %s, want %s and no error",
+					test.start, response, &log, test.want)
 			}
 		})
 	}
