@@ -121,7 +121,8 @@ func (p *Process) Launch(t testing.TB) {
 		awaited: map[string]int{},
 	}
 	e.cmd.Dir = p.Dir
-	e.cmd.Env = slices.Concat(e.cmd.Environ(), []string{"PORT=0"}, p.Env)
+	defaults := []string{"PORT=0", "SIGNUP=", "TRUSTED_PROXIES="} // not those of the test's shell
+	e.cmd.Env = slices.Concat(e.cmd.Environ(), defaults, p.Env)
 	e.cmd.Stdout, e.cmd.Stderr = &e.stdout, &e.stderr
 	e.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	e.cmd.WaitDelay = 10 * time.Second // An orphan could keep the output open.
