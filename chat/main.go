@@ -430,7 +430,7 @@ type api struct {
 func (a api) routes() []serve.Route {
 	return []serve.Route{
 		{Pattern: "POST /rooms", Handle: a.WithUser(a.createRoom)},
-		{Pattern: "GET /rooms", Handle: a.WithUser(a.listRooms), Query: "limit cursor"},
+		{Pattern: "GET /rooms", Handle: a.WithUser(a.listRooms), Query: "limit cursor key"},
 		{Pattern: "GET /rooms/{room}", Handle: a.WithUser(a.getRoom)},
 		{Pattern: "POST /rooms/{room}/messages", Handle: a.WithUser(a.postMessage)},
 		{Pattern: "GET /rooms/{room}/messages", Handle: a.WithUser(a.listMessages),
@@ -559,6 +559,19 @@ func (a api) getRoom(w http.ResponseWriter, r *http.Request, user string) error 
 	return serve.WriteJSON(w, 200, found)
 }
 
+// findRooms returns a user's rooms. With a key, it returns only the room that they have created with
+// that Idempotency-Key. The caller holds mu.
+func (n *node) findRooms(user, key string) []*room {
+	if key == "" {
+		return n.roomsOf[user]
+	}
+	position, found := n.requests[requestID{user, key}]
+	if !found || n.events[position].Room == nil {
+		return nil
+	}
+	return []*room{n.events[position].Room}
+}
+
 // listRooms responds with the user's rooms, the most recently active first.
 func (a api) listRooms(w http.ResponseWriter, r *http.Request, user string) error {
 	limit, before, err := readPage(r, "cursor")
@@ -567,7 +580,7 @@ func (a api) listRooms(w http.ResponseWriter, r *http.Request, user string) erro
 	}
 	var rooms []listedRoom
 	a.mu.Lock()
-	for _, room := range a.roomsOf[user] {
+	for _, room := range a.findRooms(user, r.FormValue("key")) {
 		listed := a.withLast(*room)
 		listed.isUnanswered = room.Owner != user && !a.hasWritten[membership{room.ID, user}]
 		rooms = append(rooms, listed)

@@ -179,6 +179,37 @@ func TestIdempotencyKey(t *testing.T) {
 }
 
 // TestManyMessages looks for anything that a node forgets as its history grows or ages.
+func TestRoomIsFoundByItsKey(t *testing.T) {
+	dir := t.TempDir()
+	a := open(t, dir)
+	for _, key := range []string{"a", "b"} {
+		body := `{"kind":"group","name":"` + key + `","members":["junho"]}`
+		created := call[room](t, a, "POST /rooms", body, "room:"+key)
+		call[message](t, a, "POST /rooms/"+created.ID+"/messages", `{"text":"hi"}`, "message:"+key)
+	}
+	a = open(t, dir)
+	for _, test := range []struct{ user, key, want string }{
+		{"minji", "room:a", "a"},
+		{"minji", "room:b", "b"},
+		{"minji", "", "b a"},
+		{"minji", "room:c", ""},
+		{"minji", "message:a", ""},
+		{"junho", "room:a", ""}, // Each user has their own keys.
+	} {
+		w := httptest.NewRecorder()
+		send(t, a, w, "GET /rooms?key="+test.key, test.user, "")
+		var page struct{ Items []room }
+		must(t, json.Unmarshal(w.Body.Bytes(), &page))
+		var names []string
+		for _, found := range page.Items {
+			names = append(names, found.Name)
+		}
+		if got := strings.Join(names, " "); got != test.want || w.Code != 200 {
+			t.Errorf("%s's rooms with the key %q = %d %q, want %q", test.user, test.key, w.Code, got, test.want)
+		}
+	}
+}
+
 func TestManyMessages(t *testing.T) {
 	const total = 10_500
 	dir := t.TempDir()

@@ -23,9 +23,6 @@ func testRooms(c client) {
 	list("1", "car")
 	list("2", "red bike")
 	ida.want("POST /chat/rooms", `{"kind":"group","name":"car","members":["jun"]}`, 201, "")
-	for range 200 { // These fill the first page of the buyer's rooms.
-		admin.want("POST /chat/rooms", `{"kind":"group","members":["jun"]}`, 201, "")
-	}
 	jun.wantRoom("ida:1", first.ID)
 	jun.wantRoom("ida:2", second.ID)
 
@@ -50,6 +47,9 @@ func testRooms(c client) {
 	kim.with("Idempotency-Key", "room:ida:2").
 		want("POST /chat/rooms", `{"kind":"group","name":"red bike","members":["ida","jun"]}`, 201, "")
 	kim.want("POST /shop/rooms", `{"listing":"ida:2"}`, 422, "idempotency-key-reused")
+	kim.with("Idempotency-Key", "room:ida:long").
+		want("POST /chat/rooms/"+ofKim.ID+"/messages", `{"text":"hi"}`, 201, "")
+	kim.want("POST /shop/rooms", `{"listing":"ida:long"}`, 422, "idempotency-key-reused")
 	kim.want("POST /shop/rooms", `{"listing":"ida:../1"}`, 400, "SELLER:KEY")
 	kim.want("POST /shop/rooms", `{"listing":"ida:2","buyer":"jun"}`, 400, "buyer")
 	for _, service := range []string{"chat", "search"} {
