@@ -97,28 +97,33 @@ func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) err
 		return err
 	}
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	regionKey := crc32.ChecksumIEEE([]byte(place.Region)) // A region's ID may not be a valid key.
 	for i, sample := range samples {
+		listing, _ := json.Marshal(map[string]any{ // Strings and integers cannot fail.
+			"title": sample.title, "body": sample.body, "price": sample.price, "region": place.Region,
+		})
 		id := fmt.Sprintf("%s:%x-%d", sampleSeller, regionKey, i)
-		if _, hasSale := s.sales[id]; hasSale {
-			continue // It is sold or being sold. After a canceled sale, it is still listed.
-		}
-		err := s.callAs(ctx, s.admin, "search", "GET /documents/"+id, "", "", nil)
-		if hasCode(err, "unknown") {
-			listing := map[string]any{
-				"title": sample.title, "body": sample.body,
-				"price": sample.price, "region": place.Region,
-			}
-			data, _ := json.Marshal(listing) // Strings and integers cannot fail.
-			err = s.callAs(ctx, s.admin, "search", "PUT /documents/"+id, "", string(data), nil)
-		}
-		if err != nil {
+		if err := s.addSample(ctx, id, string(listing)); err != nil {
 			return err
 		}
 	}
 	return serve.NoContent(w, nil)
+}
+
+func (s *shop) addSample(ctx context.Context, id, listing string) error {
+	unlock, err := s.lockListing(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if s.sales.last(id).State == saleSold {
+		return nil
+	}
+	err = s.callAs(ctx, s.admin, "search", "GET /documents/"+id, "", "", nil)
+	if hasCode(err, "unknown") {
+		return s.callAs(ctx, s.admin, "search", "PUT /documents/"+id, "", listing, nil)
+	}
+	return err
 }
 
 // onlyLoopback rejects a request for another Host, which a website sends after DNS rebinding.

@@ -11,7 +11,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -62,9 +61,7 @@ func (s *shop) postRoom(w http.ResponseWriter, r *http.Request, user string) err
 func (s *shop) findBuyerAndTitle(
 	ctx context.Context, id, user string,
 ) (buyer, title string, err error) {
-	s.mu.Lock()
-	last := s.sales[id]
-	s.mu.Unlock()
+	last := s.sales.last(id)
 	if last.State == saleSold && (user == last.Seller || user == last.Buyer) {
 		return last.Buyer, last.Title, nil
 	}
@@ -82,52 +79,23 @@ func (s *shop) findBuyerAndTitle(
 // openRoom returns the buyer's room for a listing. A new one is named after the title.
 func (s *shop) openRoom(ctx context.Context, id, buyer, title string) (room, error) {
 	seller, _, _ := strings.Cut(id, ":")
-	create := func(name string) (created room, err error) {
-		request := map[string]any{"kind": "group", "name": name, "members": []string{seller}}
-		body, _ := json.Marshal(request) // Strings cannot fail.
-		err = s.callAs(ctx, buyer, "chat", "POST /rooms", "room:"+id, string(body), &created)
-		return created, err
-	}
-	found, err := create(fmt.Sprintf("%.*s", maxRoomNameRunes, title))
-	if !hasCode(err, "idempotency-key-reused") {
-		return found, err
+	name := fmt.Sprintf("%.*s", maxRoomNameRunes, title)
+	request := map[string]any{"kind": "group", "name": name, "members": []string{seller}}
+	body, _ := json.Marshal(request) // Strings cannot fail.
+	var created room
+	createErr := s.callAs(ctx, buyer, "chat", "POST /rooms", "room:"+id, string(body), &created)
+	if !hasCode(createErr, "idempotency-key-reused") {
+		return created, createErr
 	}
 
-	// The room has an earlier title, and chat accepts the key only with that name.
-	names, listErr := s.listRoomNames(ctx, buyer, seller)
-	if listErr != nil {
-		return room{}, listErr
+	// The room has an earlier title, unless the buyer has used the key for something else.
+	var page struct{ Items []room }
+	if err := s.callAs(ctx, buyer, "chat", "GET /rooms?key=room:"+id, "", "", &page); err != nil {
+		return room{}, err
 	}
-	for _, name := range names {
-		found, err = create(name)
-		if !hasCode(err, "idempotency-key-reused") {
-			break
-		}
+	members := []string{min(buyer, seller), max(buyer, seller)}
+	if len(page.Items) == 0 || !slices.Equal(page.Items[0].Members, members) {
+		return room{}, createErr
 	}
-	return found, err
-}
-
-// listRoomNames returns the names of the rooms that the owner has created with this member.
-func (s *shop) listRoomNames(ctx context.Context, owner, member string) ([]string, error) {
-	var names []string
-	cursor := ""
-	for {
-		var page struct {
-			Items []room
-			Next  string
-		}
-		route := "GET /rooms?limit=200&cursor=" + url.QueryEscape(cursor)
-		if err := s.callAs(ctx, owner, "chat", route, "", "", &page); err != nil {
-			return nil, err
-		}
-		for _, listed := range page.Items {
-			if listed.Owner == owner && slices.Contains(listed.Members, member) {
-				names = append(names, listed.Name)
-			}
-		}
-		if page.Next == "" {
-			return names, nil
-		}
-		cursor = page.Next
-	}
+	return page.Items[0], nil
 }

@@ -1,7 +1,7 @@
 // Package shop is the product, so change it and the files in page to make the shop your own.
 //
 // The invariant is that a listing is sold once, exactly as the buyer saw it. No transaction
-// spans search and pay, so one lock covers all changes of listings, and a sale has four steps:
+// spans search and pay, so every change of a listing holds its lock, and a sale has four steps:
 //
 //  1. journal  anna:k1 is being sold to bo, who is to pay 30000 with the new idempotency key K
 //  2. pay      make the transfers in that record: 30000 from bo to anna, with the key K
@@ -12,7 +12,7 @@
 // open, and steps 2 to 4 are repeated every few seconds, and before anyone else gets the listing.
 // K makes that safe. Users cannot interfere, because they never see K, and cannot write to search.
 //
-// Start reading at sell and finishSale, and add your own routes to userRoutes.
+// Start reading at sell, lockListing and finishSale, and add your own routes to userRoutes.
 package shop
 
 import (
@@ -25,13 +25,11 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"dongne/internal/gateway"
-	"dongne/internal/journal"
 	"dongne/internal/serve"
 )
 
@@ -83,26 +81,15 @@ func (s sale) transfers() []transfer {
 	return []transfer{{s.Buyer, s.Seller, s.Price, s.Key}}
 }
 
-// A receipt is the part of a completed sale that its seller and buyer can see.
-type receipt struct {
-	Listing string    `json:"listing"`
-	Title   string    `json:"title,omitzero"`
-	Price   int64     `json:"price"`
-	Seller  string    `json:"seller"`
-	Buyer   string    `json:"buyer"`
-	Time    time.Time `json:"time,omitzero"`
-}
-
 type shop struct {
 	gateway *gateway.Gateway
 	admin   string
 	cash    string // the account from which deposits come
 	log     *slog.Logger
 
-	mu       sync.Mutex // guards the fields below, and the listings in search
-	journal  *journal.Journal[sale]
-	sales    map[string]sale      // the last record of each listing
-	receipts map[string][]receipt // by user, in the journal's order
+	locks   serve.Semaphores[string] // by listing; see lockListing
+	wallets sync.Map                 // has the users whose wallet is known to exist
+	sales   sales
 }
 
 // userRoutes lists the routes that need a login.
@@ -146,12 +133,12 @@ func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string
 		return err
 	}
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := s.finishSale(ctx, id); err != nil {
+	unlock, err := s.lockListing(ctx, id)
+	if err != nil {
 		return err
 	}
-	if s.sales[id].State == saleSold {
+	defer unlock()
+	if s.sales.last(id).State == saleSold {
 		return errSold
 	}
 	if err := s.gateway.CheckOn("search"); err != nil {
@@ -227,11 +214,7 @@ func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string)
 // getSales responds with the user's latest sales and purchases. Unlike a chat message or a higher
 // balance, these prove who has paid for what.
 func (s *shop) getSales(w http.ResponseWriter, _ *http.Request, user string) error {
-	s.mu.Lock()
-	own := s.receipts[user]
-	items := append([]receipt{}, own[max(len(own)-maxSales, 0):]...) // never null
-	s.mu.Unlock()
-	slices.Reverse(items)
+	items := s.sales.listReceipts(user, maxSales)
 	return serve.WriteJSON(w, 200, map[string]any{"items": items})
 }
 
@@ -254,12 +237,12 @@ func (s *shop) postBorders(w http.ResponseWriter, r *http.Request, user string) 
 // sell returns nil if the buyer has bought the listing at this price, now or earlier.
 func (s *shop) sell(ctx context.Context, buyer string, seen purchaseOrder) error {
 	id, price := seen.Listing, seen.Price
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := s.finishSale(ctx, id); err != nil {
+	unlock, err := s.lockListing(ctx, id)
+	if err != nil {
 		return err
 	}
-	if earlier := s.sales[id]; earlier.State == saleSold {
+	defer unlock()
+	if earlier := s.sales.last(id); earlier.State == saleSold {
 		if earlier.Buyer == buyer && earlier.Price == price {
 			return nil
 		}
@@ -279,7 +262,7 @@ func (s *shop) sell(ctx context.Context, buyer string, seen purchaseOrder) error
 		Title, Version string
 		Price          int64
 	}
-	err := json.Unmarshal(document, &listing)
+	err = json.Unmarshal(document, &listing)
 	switch {
 	case err != nil:
 		return err
@@ -309,8 +292,8 @@ func (s *shop) sell(ctx context.Context, buyer string, seen purchaseOrder) error
 		return err
 	}
 	err = s.finishSale(ctx, id)
-	if s.sales[id].State == saleCanceled {
-		return s.sales[id].Rejection
+	if last := s.sales.last(id); last.State == saleCanceled {
+		return last.Rejection
 	}
 	return err
 }
@@ -325,10 +308,27 @@ func (s *shop) rejectBanned(ctx context.Context, seller string) error {
 	return err
 }
 
+// lockListing waits until no one else changes a listing, and finishes its open sale, if it has one.
+// Hold one listing at a time, and lock it before any mutex, or two requests could deadlock.
+func (s *shop) lockListing(ctx context.Context, id string) (unlock func(), err error) {
+	// If a service hangs, a request would otherwise wait for the timeouts of all earlier ones.
+	waiting, cancel := context.WithTimeout(ctx, s.gateway.Client.Timeout)
+	defer cancel()
+	unlock, err = s.locks.Acquire(waiting, id, 1)
+	if err != nil {
+		return nil, fmt.Errorf("%w; the listing is locked: %w", gateway.ErrServiceDown, err)
+	}
+	if err := s.finishSale(ctx, id); err != nil {
+		unlock()
+		return nil, err
+	}
+	return unlock, nil
+}
+
 // finishSale completes or cancels a listing's open sale, if it has one. After an error, the sale is
-// still open. The caller holds mu.
+// still open. The caller holds the listing's lock.
 func (s *shop) finishSale(ctx context.Context, id string) error {
-	open := s.sales[id]
+	open := s.sales.last(id)
 	if open.State != saleOpen {
 		return nil
 	}
@@ -351,13 +351,21 @@ func (s *shop) finishSale(ctx context.Context, id string) error {
 	return s.store(open, saleSold)
 }
 
-// retrySales continues each sale that a failure has interrupted.
-func (s *shop) retrySales() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for listing := range s.sales {
-		s.finishSale(context.Background(), listing) // The log has the first failure already.
+// retrySales continues each sale that a failure has interrupted. It stops at a service that is down,
+// because a timeout for each sale would delay a shutdown.
+func (s *shop) retrySales(ctx context.Context) (failures error) {
+	for _, id := range s.sales.listOpen() {
+		unlock, err := s.lockListing(ctx, id)
+		if err == nil {
+			unlock()
+			continue
+		}
+		failures = errors.Join(failures, fmt.Errorf("%s: %w", id, err))
+		if errors.Is(err, gateway.ErrServiceDown) {
+			break
+		}
 	}
+	return failures
 }
 
 // transfer moves money between two users' wallets. It acts as the payer, because each user has
@@ -372,12 +380,16 @@ func walletOf(user string) string { return "acct_" + user + ":" + currency }
 // openWallet opens a user's wallet, unless it exists. Keep the shop's own money in wallets too,
 // because any user can take any other ID. A name such as "Fees" is safe, as logins are lowercase.
 func (s *shop) openWallet(ctx context.Context, user string) error {
-	body := fmt.Sprintf(`{"user":%q,"currency":%q}`, user, currency)
-	err := s.callAs(ctx, s.admin, "pay", "POST /accounts", "open:"+walletOf(user), body, nil)
-	if hasCode(err, "account-exists") {
+	if _, exists := s.wallets.Load(user); exists { // Pay never deletes an account.
 		return nil
 	}
-	return err
+	body := fmt.Sprintf(`{"user":%q,"currency":%q}`, user, currency)
+	err := s.callAs(ctx, s.admin, "pay", "POST /accounts", "open:"+walletOf(user), body, nil)
+	if err != nil && !hasCode(err, "account-exists") {
+		return err
+	}
+	s.wallets.Store(user, true)
+	return nil
 }
 
 // callAs sends JSON to a service as a user. It takes only the request's ID from ctx, so it continues
@@ -423,7 +435,7 @@ func hasCode(err error, code string) bool {
 
 func newShop(g *gateway.Gateway) *shop {
 	return &shop{gateway: g, admin: g.Admin, log: g.Log,
-		sales: map[string]sale{}, receipts: map[string][]receipt{}}
+		sales: sales{byListing: map[string]sale{}, receipts: map[string][]receipt{}}}
 }
 
 // Add loads the sales, finishes the open ones, and adds the routes and the page to the gateway's
@@ -435,16 +447,14 @@ func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 		return err
 	}
 	s.cash = cash
-	s.journal, err = openFeatureJournal(g, "shop", s.apply)
+	s.sales.journal, err = openFeatureJournal(g, "shop", s.sales.apply)
 	if err != nil {
 		return err
 	}
-	for id := range s.sales {
-		if err := s.finishSale(ctx, id); err != nil {
-			s.log.Error("a sale is still open", "listing", id, "error", err)
-		}
+	if err := s.retrySales(ctx); err != nil {
+		s.log.Error("a sale is still open", "error", err)
 	}
-	g.Repeat(s.retrySales)
+	g.Repeat(func() { s.retrySales(ctx) }) // The log has each sale's first failure already.
 	s.log.Info("the shop is open", "cash_account", cash)
 
 	// Add routes that need no login here, such as a front end's files.
@@ -459,24 +469,13 @@ func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 	return nil
 }
 
-// store returns nil when the journal has called apply, and the sale's new state is on disk.
+// store gives a sale a new state. It waits for the disk only for an open sale, whose payment must
+// not happen without the record. Any other state follows from that record again after a crash.
 func (s *shop) store(record sale, state string) error {
 	record.State = state
 	record.Transfers = record.transfers()
-	return s.journal.Append(record)
-}
-
-// apply adds a record of the journal to the state in memory.
-func (s *shop) apply(record sale) {
-	if record.State != saleOpen {
-		record.Document = nil // Only the journal keeps it, to save memory.
+	if err := s.sales.add(record); err != nil || state != saleOpen {
+		return err
 	}
-	s.sales[record.Listing] = record
-	if record.State == saleSold {
-		r := receipt{
-			record.Listing, record.Title, record.Price, record.Seller, record.Buyer, record.Time,
-		}
-		s.receipts[r.Seller] = append(s.receipts[r.Seller], r)
-		s.receipts[r.Buyer] = append(s.receipts[r.Buyer], r)
-	}
+	return s.gateway.Journals.Sync()
 }

@@ -487,7 +487,7 @@ func openShop(t *testing.T, dataDir string, services http.HandlerFunc) *shop {
 	s := newShop(newGateway(t, dataDir))
 	s.gateway.Client.Transport = handlerTransport(services)
 	var err error
-	s.journal, err = openFeatureJournal(s.gateway, "shop", s.apply)
+	s.sales.journal, err = openFeatureJournal(s.gateway, "shop", s.sales.apply)
 	must(t, err)
 	return s
 }
@@ -514,7 +514,7 @@ func TestOnlyFinalRejectionCancelsSale(t *testing.T) {
 		})
 		must(t, s.store(sale{Listing: "anna:1", Seller: "anna", Buyer: "bo", Price: 1000}, saleOpen))
 		err := s.finishSale(t.Context(), "anna:1")
-		if got := s.sales["anna:1"].State; got != want || (err != nil) != (want == saleOpen) {
+		if got := s.sales.last("anna:1").State; got != want || (err != nil) != (want == saleOpen) {
 			t.Errorf("after %v, finishSale = %v, and the sale is %s, want %s", rejection, err, got, want)
 		}
 	}
@@ -538,8 +538,8 @@ func TestOpenSaleKeepsItsTransfers(t *testing.T) {
 	isRejecting, sent = false, nil
 	must(t, s.finishSale(t.Context(), "anna:1"))
 	want := []string{"K1 acct_Old:KRW", "K2 acct_anna:KRW", " "} // The last request deletes the listing.
-	if !slices.Equal(sent, want) || s.sales["anna:1"].State != saleSold {
-		t.Errorf("the shop sent %q for %+v, want %q and a sold listing", sent, s.sales["anna:1"], want)
+	if !slices.Equal(sent, want) || s.sales.last("anna:1").State != saleSold {
+		t.Errorf("the shop sent %q for %+v, want %q and a sold listing", sent, s.sales.last("anna:1"), want)
 	}
 
 	must(t, s.store(sale{Listing: "anna:2", Buyer: "bo", Seller: "anna", Price: 1000}, saleOpen))
@@ -593,7 +593,7 @@ func TestOldSalesStaySold(t *testing.T) {
 func TestSalesAreTheLatestInTheJournal(t *testing.T) {
 	s := openShop(t, t.TempDir(), nil)
 	for n := range int64(maxSales + 5) { // The clock runs backward.
-		s.apply(sale{Seller: "anna", Buyer: "bo", Price: n, State: saleSold, Time: time.Unix(1000-n, 0)})
+		s.sales.apply(sale{Seller: "anna", Buyer: "bo", Price: n, State: saleSold, Time: time.Unix(1000-n, 0)})
 	}
 	for range 2 {
 		w := httptest.NewRecorder()

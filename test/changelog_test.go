@@ -77,10 +77,16 @@ func TestGeneratedShopIsPorted(t *testing.T) {
 	conflict := regexp.MustCompile(`(?s)<<<<<<<.*?\n(.*?)=======.*?>>>>>>>.*?\n`)
 	m.write("shop/shop.go", conflict.ReplaceAllString(m.read("shop/shop.go"), "$1"))
 	m.editWithDiff("shop/shop.go", m.find("docs/add-a-feature.md", "(?s)@@ transfers\n(.*?)```"))
+	routes := regexp.MustCompile(`(?s)@@ userRoutes.*?@@`) // Only this part has no conflict.
+	for _, diff := range []string{favoritesBlock(t, "diff"), pinsBlock(t, pinsHeading, "diff")} {
+		m.editWithDiff("shop/shop.go", routes.ReplaceAllString(diff, "@@"))
+	}
 	m.do("go run" + fixImports)
 	// The archive has only the files that differ, so this adds an edited demo.
 	m.do("cp shop/demo.go ../base && (cat shop/demo.go; echo; echo '// own') >../old/demo.go")
 	m.do(blocks[2][1] + "grep -q '// own' shop/demo.go")
+	m.run("go build ./shop 2>&1", 1, "s.mu undefined") // The old pins must not race silently.
+	m.do(m.find("CHANGELOG.md", "`(cp docs/_examples/pins.go.*?)`"))
 	m.addPaths("shop", favoritesBlock(t, "yaml")+pinsBlock(t, pinsHeading, "yaml"))
 	m.run(`test -z "$(gofmt -l .)" && go vet ./shop && go test -run TestSpec . ./shop`, 0, "ok")
 

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 )
@@ -118,12 +119,13 @@ func TestShopWorksWhilePayHangs(t *testing.T) {
 		return health.Status != 200
 	})
 	health.WantProblem(503, "unhealthy").WantText("pay")
-	for range 3 { // Only the first one waits for a timeout.
-		buyBike(bo, "anna:1").WantProblem(502, "service-down")
+	var buyers sync.WaitGroup
+	for range 3 {
+		buyers.Go(func() { buyBike(bo, "anna:1").WantProblem(502, "service-down") })
 	}
-	p.AwaitLine(t, "pay hangs")
 	anna.Put("/shop/listings/2", shopBike).Want(204)
 	bo.Get("/search/search").WantText("anna:2")
+	buyers.Wait()
 
 	must(t, syscall.Kill(pay, syscall.SIGCONT))
 	eventually(t, "pay has recovered", func() bool {

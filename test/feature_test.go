@@ -185,10 +185,10 @@ func TestShopFeatureSurvivesMistakes(t *testing.T) {
 
 	// The favorites are removed, and a feature with another journal is added.
 	source := m.read("shop/shop.go")
-	const loop = "\tfor id := range s.sales {"
+	const retry = "\tif err := s.retrySales(ctx)"
 	m.edit("shop/shop.go", sourceEdit{`"favorites"`, `"likes"`})
 	keepOpen := pageBlocks(t, "add-a-feature.md", "Remove a feature", "go")
-	m.edit("shop/shop.go", sourceEdit{loop, keepOpen + loop})
+	m.edit("shop/shop.go", sourceEdit{retry, keepOpen + retry})
 	m.startWithBackup().End(t)
 
 	m.write("shop/shop.go", source)

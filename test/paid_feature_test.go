@@ -10,6 +10,8 @@ import (
 	"math"
 	"regexp"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -119,6 +121,33 @@ func TestPaidFeatureRetries(t *testing.T) {
 	check()
 }
 
+// Orders for different listings hold different locks, but may have the same key.
+func TestPaidFeatureUsesAKeyOnce(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	m.addPins()
+	anna := newPinUser(t, m.startWithBackup(), "anna")
+	anna.deposit(100_000)
+	const keys = 20
+	var orders sync.WaitGroup
+	var accepted atomic.Int64
+	for key := range keys {
+		for _, listing := range []string{"anna:1", "anna:2"} {
+			orders.Go(func() {
+				if anna.pin(fmt.Sprint(key), listing, 1).Status == 204 {
+					accepted.Add(1)
+				}
+			})
+		}
+		orders.Wait()
+	}
+	days := math.Round(anna.daysLeft("anna:1") + anna.daysLeft("anna:2"))
+	if accepted.Load() != keys || days != keys {
+		t.Errorf("%d orders have bought %v days, want %d of each", accepted.Load(), days, keys)
+	}
+	anna.wantBalance(100_000 - keys*1000)
+}
+
 func TestPaidFeatureRefund(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
@@ -168,7 +197,7 @@ func TestPaidFeatureSurvivesKill(t *testing.T) {
 	for step, next := range map[string]string{
 		"opened":   "\terr := s.transfer(",
 		"paid":     "\tstart := time.Now()",
-		"finished": "\tif record := s.pins.byID[id];",
+		"finished": "\tif record := s.pins.find(id);",
 	} {
 		m.edit("shop/pins.go", sourceEdit{next, fmt.Sprintf("killAt(%q, id)\n", step) + next})
 	}
@@ -207,7 +236,7 @@ func TestPaidFeatureFinishesOpenRecordFirst(t *testing.T) {
 	m := newOwnedModule(t)
 	m.addPins()
 	m.editWithDiff("shop/pins.go", pinsBlock(t, "Pay another user", "diff"))
-	const onlyOneBuyer = `if s.pins.until[order.Listing].After(time.Now()) {
+	const onlyOneBuyer = `if s.pins.pinnedUntil(order.Listing).After(time.Now()) {
 		return serve.Errorf(409, "reserved", "this listing is reserved")
 	}
 	`

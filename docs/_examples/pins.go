@@ -4,11 +4,15 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"maps"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"dongne/internal/gateway"
 	"dongne/internal/journal"
 	"dongne/internal/serve"
 )
@@ -17,6 +21,8 @@ const pinPricePerDay = 1000
 
 // JSON would change a key that is not UTF-8, so a retry would not find its record.
 var pinClientKey = regexp.MustCompile(`^[!-~]{1,100}$`)
+
+var errPinKeyReused = serve.Errorf(422, "idempotency-key-reused", "another request has this key")
 
 type pinID struct{ User, ClientKey string }
 
@@ -38,22 +44,54 @@ type pin struct {
 	Until     time.Time     `json:",omitzero"`
 }
 
-// The shop's mu guards these fields.
+// pins has two locks. A listing's lock covers all steps of a pin, and mu covers only the memory and
+// the journal. Never call a service while you hold mu, or every pin would wait for a hung one.
 type pins struct {
+	mu      sync.Mutex // guards the fields below
 	journal *journal.Journal[pin]
 	byID    map[pinID]pin
-	started map[string][]pinID   // by listing
+	open    map[pinID]pin
 	until   map[string]time.Time // by listing
 }
 
 func (p *pins) apply(record pin) {
 	p.byID[record.ID] = record
-	switch listing := record.Order.Listing; record.State {
+	delete(p.open, record.ID)
+	switch record.State {
 	case saleOpen:
-		p.started[listing] = append(p.started[listing], record.ID)
+		p.open[record.ID] = record
 	case saleSold:
-		p.until[listing] = record.Until
+		p.until[record.Order.Listing] = record.Until
 	}
+}
+
+// store returns when a record is on disk. It checks the key again, because an order for another
+// listing can have used it meanwhile.
+func (p *pins) store(record pin) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if earlier, found := p.byID[record.ID]; found && earlier.Order != record.Order {
+		return errPinKeyReused
+	}
+	return p.journal.Append(record)
+}
+
+func (p *pins) find(id pinID) pin {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.byID[id]
+}
+
+func (p *pins) listOpen() []pin {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Collect(maps.Values(p.open))
+}
+
+func (p *pins) pinnedUntil(listing string) time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.until[listing]
 }
 
 func (s *shop) postPin(w http.ResponseWriter, r *http.Request, user string) error {
@@ -79,11 +117,15 @@ func (s *shop) postPin(w http.ResponseWriter, r *http.Request, user string) erro
 
 // buyPin returns nil if the user has paid for this order with this key, now or earlier.
 func (s *shop) buyPin(ctx context.Context, id pinID, order pinOrder) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	earlier, isRetry := s.pins.byID[id]
+	unlock, err := s.lockListing(ctx, order.Listing)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	earlier := s.pins.find(id)
+	isRetry := earlier.State != ""
 	if isRetry && earlier.Order != order {
-		return serve.Errorf(422, "idempotency-key-reused", "another request has this key")
+		return errPinKeyReused
 	}
 	if !isRetry {
 		if err := s.startPin(ctx, id, order); err != nil {
@@ -93,19 +135,17 @@ func (s *shop) buyPin(ctx context.Context, id pinID, order pinOrder) error {
 	if err := s.finishPin(ctx, id); err != nil {
 		return err
 	}
-	if record := s.pins.byID[id]; record.State == saleCanceled {
+	if record := s.pins.find(id); record.State == saleCanceled {
 		return record.Rejection
 	}
 	return nil
 }
 
-// startPin checks a new order, and stores it as open.
+// startPin checks a new order, and stores it as open. The caller holds the listing's lock.
 func (s *shop) startPin(ctx context.Context, id pinID, order pinOrder) error {
 	// An open pin may already be paid, so finish it before any check such as "only one buyer".
-	for _, earlier := range s.pins.started[order.Listing] {
-		if err := s.finishPin(ctx, earlier); err != nil {
-			return err
-		}
+	if err := s.finishPinsOf(ctx, order.Listing); err != nil {
+		return err
 	}
 	// Check the kill switches only here, so that an open pin is still finished.
 	if err := s.gateway.CheckOn("pay", "search"); err != nil {
@@ -127,12 +167,26 @@ func (s *shop) startPin(ctx context.Context, id pinID, order pinOrder) error {
 			return err
 		}
 	}
-	return s.pins.journal.Append(record)
+	return s.pins.store(record)
 }
 
-// finishPin completes or cancels a pin, if it is open. After an error, it is still open.
+// finishPinsOf finishes a listing's open pins. The caller holds the listing's lock.
+func (s *shop) finishPinsOf(ctx context.Context, listing string) error {
+	for _, record := range s.pins.listOpen() {
+		if record.Order.Listing != listing {
+			continue
+		}
+		if err := s.finishPin(ctx, record.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// finishPin completes or cancels a pin, if it is open. After an error, it is still open. The caller
+// holds its listing's lock.
 func (s *shop) finishPin(ctx context.Context, id pinID) error {
-	record := s.pins.byID[id]
+	record := s.pins.find(id)
 	if record.State != saleOpen {
 		return nil
 	}
@@ -140,51 +194,58 @@ func (s *shop) finishPin(ctx context.Context, id pinID) error {
 	if p, _ := errors.AsType[serve.Problem](err); p.Status == 404 || p.Status == 409 {
 		record.State = saleCanceled // Pay has stored the rejection, so this key can never pay.
 		record.Rejection = p
-		return s.pins.journal.Append(record)
+		return s.pins.store(record)
 	}
 	if err != nil {
 		return err
 	}
 	start := time.Now().UTC()
-	if until := s.pins.until[record.Order.Listing]; until.After(start) {
+	if until := s.pins.pinnedUntil(record.Order.Listing); until.After(start) {
 		start = until
 	}
 	record.State = saleSold
 	record.Until = start.AddDate(0, 0, record.Order.Days)
-	return s.pins.journal.Append(record)
+	return s.pins.store(record)
 }
 
 func (s *shop) getPins(w http.ResponseWriter, _ *http.Request, _ string) error {
 	items := map[string]time.Time{}
-	s.mu.Lock()
+	s.pins.mu.Lock()
 	for listing, until := range s.pins.until {
 		if until.After(time.Now()) {
 			items[listing] = until
 		}
 	}
-	s.mu.Unlock()
+	s.pins.mu.Unlock()
 	return serve.WriteJSON(w, 200, map[string]any{"items": items})
 }
 
 // loadPins reads the journal, and finishes the open pins, now and after any later failure.
 func (s *shop) loadPins(ctx context.Context) (err error) {
 	s.pins.byID = map[pinID]pin{}
-	s.pins.started = map[string][]pinID{}
+	s.pins.open = map[pinID]pin{}
 	s.pins.until = map[string]time.Time{}
 	s.pins.journal, err = openFeatureJournal(s.gateway, "pins", s.pins.apply)
 	if err != nil {
 		return err
 	}
-	finishOpenPins := func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		for id := range s.pins.byID {
-			if err := s.finishPin(ctx, id); err != nil {
-				s.log.Error("a pin is still open", "user", id.User, "error", err)
-			}
+	s.retryPins(ctx)
+	s.gateway.Repeat(func() { s.retryPins(ctx) })
+	return nil
+}
+
+func (s *shop) retryPins(ctx context.Context) {
+	for _, record := range s.pins.listOpen() {
+		unlock, err := s.lockListing(ctx, record.Order.Listing)
+		if err == nil {
+			err = s.finishPin(ctx, record.ID)
+			unlock()
+		}
+		if err != nil {
+			s.log.Error("a pin is still open", "user", record.ID.User, "error", err)
+		}
+		if errors.Is(err, gateway.ErrServiceDown) {
+			return // A timeout for each pin would delay a shutdown.
 		}
 	}
-	finishOpenPins()
-	s.gateway.Repeat(finishOpenPins)
-	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"os"
 	"regexp"
 	"strings"
 	"time"
@@ -61,13 +60,7 @@ func (g *Gateway) Call(
 		return nil, errors.Join(errPath, err)
 	}
 	maps.Copy(request.Header, header)
-	if _, isHung := g.hung.Load(service); isHung {
-		return nil, fmt.Errorf("%w; %s hangs", ErrServiceDown, service)
-	}
 	response, data, err := g.send(request)
-	if os.IsTimeout(err) && ctx.Err() == nil {
-		g.markHung(service)
-	}
 	switch {
 	case err != nil:
 		return nil, errors.Join(ErrServiceDown, err)

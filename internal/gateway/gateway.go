@@ -65,12 +65,11 @@ type Gateway struct {
 	key      serve.Key
 	proxies  serve.Proxies
 	buffers  bufferPool
-	slots    sync.Map // by slotKey: a channel with one element for each open request
+	slots    serve.Semaphores[slotKey]
 	throttle throttle
 	tokens   tokenCache
 	audit    auditQueue
 	switches switches
-	hung     sync.Map // has the names of the services that hang; see markHung
 	tasks    []func() // see Repeat
 
 	fileShare int // see readFileShare

@@ -3,6 +3,7 @@
 package gateway
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -57,22 +58,12 @@ func (g *Gateway) admit(
 	if _, isService := g.Services[service]; !isService {
 		service = "" // The product's routes share their slots.
 	}
-	stored, _ := g.slots.LoadOrStore(slotKey{user, service}, make(chan bool, maxSlots))
-	slots := stored.(chan bool)
-	release = sync.OnceFunc(func() { <-slots })
-
-	select {
-	case slots <- true:
-		return release, nil
-	default:
-	}
-	select {
-	case slots <- true:
-	case <-r.Context().Done(): // net/http notices this only if the request has no unread body.
-		return nil, errors.Join(errBusy, r.Context().Err())
-	case <-time.After(maxSlotWait):
+	waiting, cancel := context.WithTimeout(r.Context(), maxSlotWait)
+	defer cancel()
+	release, err = g.slots.Acquire(waiting, slotKey{user, service}, maxSlots)
+	if err != nil {
 		w.Header().Set("Retry-After", "1")
-		return nil, errBusy
+		return nil, errors.Join(errBusy, err)
 	}
 	// The user may have been banned or logged out while the request waited.
 	if _, err := g.authenticate(w.Header(), r); err != nil {

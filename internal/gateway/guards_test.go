@@ -127,9 +127,20 @@ func TestSlots(t *testing.T) {
 				t.Errorf("%s: got %s, want %s", name, got, test.want)
 			}
 			time.Sleep(time.Hour)
-			if slots, found := g.slots.Load(slotKey{user: test.user}); found && len(slots.(chan bool)) > 0 {
-				t.Errorf("%s: a slot is still taken", name)
-			}
+			wantFreeSlots(t, g, slotKey{user: test.user})
 		})
+	}
+}
+
+func wantFreeSlots(t *testing.T, g *Gateway, key slotKey) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range maxSlots {
+		release, err := g.slots.Acquire(ctx, key, maxSlots)
+		if err != nil {
+			t.Fatalf("a slot of %v is still taken", key)
+		}
+		defer release()
 	}
 }

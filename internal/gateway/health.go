@@ -15,9 +15,8 @@ import (
 )
 
 const (
-	maxProbeWait  = 3 * time.Second
-	probeInterval = time.Second // while a service hangs
-	maxCopyAge    = time.Hour
+	maxProbeWait = 3 * time.Second
+	maxCopyAge   = time.Hour
 )
 
 // isHealthy calls a service's /health. A 404 is healthy, because an owner's service may lack it.
@@ -64,23 +63,4 @@ func (g *Gateway) getHealth(w http.ResponseWriter, r *http.Request) error {
 		details["status"] = "degraded"
 	}
 	return serve.WriteHealth(w, details)
-}
-
-// markHung makes each Call of a service fail immediately, until the service is healthy. Otherwise a
-// product that calls it under a lock would let every waiting request wait for all earlier timeouts.
-func (g *Gateway) markHung(service string) {
-	_, wasMarked := g.hung.LoadOrStore(service, true)
-	if wasMarked {
-		return
-	}
-	go func() {
-		defer g.hung.Delete(service)
-		for !g.isHealthy(g.running, service) {
-			select {
-			case <-time.After(probeInterval):
-			case <-g.running.Done():
-				return
-			}
-		}
-	}()
 }

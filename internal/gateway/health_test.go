@@ -114,7 +114,7 @@ func TestOnlySilenceEndsAResponse(t *testing.T) {
 	}
 }
 
-func TestCallsFailImmediatelyWhileAServiceHangs(t *testing.T) {
+func TestCallOfAHungServiceTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		resume := make(chan bool)
 		c := startInMemory(t, time.Hour, func(http.ResponseWriter, *http.Request) { <-resume }, io.Discard)
@@ -122,11 +122,8 @@ func TestCallsFailImmediatelyWhileAServiceHangs(t *testing.T) {
 			_, err := c.g.Call(t.Context(), "chat", "GET /rooms", http.Header{}, "", nil)
 			return err
 		}
-		wantDuration(t, "the first call", c.g.Client.Timeout, func() { wantError(t, call(), "service-down") })
-		time.Sleep(time.Minute)
-		wantDuration(t, "a later call", 0, func() { wantError(t, call(), "service-down.*chat hangs") })
+		wantDuration(t, "the call", c.g.Client.Timeout, func() { wantError(t, call(), "service-down") })
 		close(resume)
-		synctest.Sleep(probeInterval)
 		must(t, call())
 	})
 }

@@ -69,10 +69,8 @@ func TestManyStreamsBlockNoOne(t *testing.T) {
 		}
 
 		synctest.Sleep(recheckInterval) // All streams have their tokens checked at the same moment.
-		for user, slots := range c.g.slots.Range {
-			if len(slots.(chan bool)) > 0 {
-				t.Fatalf("the stream of %s keeps a slot", user)
-			}
+		for user := range streams {
+			wantFreeSlots(t, c.g, slotKey{user, "chat"})
 		}
 		close(posted)
 		for user, stream := range streams {
