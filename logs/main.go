@@ -246,8 +246,9 @@ func (t term) matches(f field) bool {
 
 // A query matches the lines that have all terms, and for which from <= time < to.
 type query struct {
-	terms    []term
-	from, to time.Time
+	terms          []term
+	from, to       time.Time
+	hasOtherScript bool // whether a term has more than ASCII and Hangul syllables
 }
 
 // A search for these operators as words would give wrong results.
@@ -267,6 +268,8 @@ func parseQuery(text, from, to string) (q query, err error) {
 		}
 		q.terms = append(q.terms, term{normalize(part), name, normalize(value)})
 	}
+	isOther := func(r rune) bool { return r > unicode.MaxASCII && !isHangul(r) }
+	q.hasOtherScript = strings.ContainsFunc(text, isOther)
 
 	var fromErr, toErr error
 	q.from, fromErr = parseTimeText(cmp.Or(from, "0001-01-01T00:00:00Z"))
@@ -278,18 +281,38 @@ func parseQuery(text, from, to string) (q query, err error) {
 	return q, nil
 }
 
-func (q query) matches(e entry) bool {
-	if e.Time.Before(q.from) || !e.Time.Before(q.to) {
-		return false
+// hidingEscape matches each JSON escape that can hide a term. The others stand for white space or
+// for one of "\<>, which no term contains.
+var hidingEscape = regexp.MustCompile(`\\([/b]|u([^0]|0[^0]|00[^3]|003[^ce]))`)
+
+// foldASCII changes A to a in place. It sets that bit in every byte, so it merges other pairs too.
+func foldASCII(text []byte) []byte {
+	for i := range text {
+		text[i] |= 0x20
 	}
-	// fieldsOf is slow, so first search the raw line. Without JSON escapes, it has each value verbatim.
-	if !bytes.Contains(e.Line, []byte(`\`)) {
-		text := normalize(string(e.Line))
-		for _, t := range q.terms {
-			if !strings.Contains(text, t.value) {
-				return false
-			}
-		}
+	return text
+}
+
+// mayMatch searches the JSON of a line or a record, which is far faster than decoding it. It
+// returns false only if no line in data matches.
+func (q query) mayMatch(data []byte) bool {
+	if len(q.terms) == 0 || hidingEscape.Match(data) {
+		return true
+	}
+	// normalize is slow. To find ASCII and Hangul, it is needed only for decomposed Hangul, whose
+	// letters start with 0xE1, and for two capitals whose lower case is ASCII: İ and the kelvin sign.
+	has := func(part string) bool { return bytes.Contains(data, []byte(part)) }
+	if q.hasOtherScript || has("\xe1") || has("İ") || has("\u212a") {
+		data = []byte(normalize(string(data)))
+	}
+	text := foldASCII(slices.Clone(data))
+	isMissing := func(t term) bool { return !bytes.Contains(text, foldASCII([]byte(t.value))) }
+	return !slices.ContainsFunc(q.terms, isMissing)
+}
+
+func (q query) matches(e entry) bool {
+	if e.Time.Before(q.from) || !e.Time.Before(q.to) || !q.mayMatch(e.Line) {
+		return false
 	}
 	fields := fieldsOf(e.Line)
 	isMissing := func(t term) bool { return !slices.ContainsFunc(fields, t.matches) }
@@ -369,10 +392,23 @@ func (s *split) mayMatch(q query) bool {
 	return !s.newest.Before(q.from) && s.oldest.Before(q.to)
 }
 
-// read returns the file's entries. It stops at s.size, so a write can append at the same time.
-func (s *split) read() (entries []entry, err error) {
-	end, err := journal.Read(s.path, s.size, func(batch []entry) {
+// read returns the entries of the records that may match. After many entries it decodes all records,
+// because few could be skipped. It stops at s.size, so a write can append at the same time.
+func (s *split) read(q query) (entries []entry, err error) {
+	var end int64
+	err = journal.EachLine(s.path, 0, s.size, func(line []byte) (err error) {
+		var batch []entry
+		if data := journal.Parse(line); data == nil {
+			err = errors.New("wrong checksum; restore a backup")
+		} else if len(entries) > maxHits || q.mayMatch(data) {
+			err = journal.Decode(data, &batch)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot read %s at byte %d: %w", s.path, end, err)
+		}
 		entries = append(entries, batch...)
+		end += int64(len(line))
+		return nil
 	})
 	if err == nil && end < s.size {
 		return nil, fmt.Errorf("%s is truncated; restore a backup", s.path)
@@ -537,7 +573,7 @@ func (s *store) search(q query, limit int, maxBytes int64) ([]entry, coverage, e
 			covered.Complete = false
 			break
 		}
-		entries, err := file.read()
+		entries, err := file.read(q)
 		if err != nil {
 			return nil, covered, err
 		}

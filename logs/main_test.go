@@ -18,6 +18,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unicode"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -357,7 +358,7 @@ func TestSearchMatchesScan(t *testing.T) {
 			got, _, err := s.search(q, limit, maxSearchedBytes)
 			must(rt, err)
 
-			want := slices.DeleteFunc(slices.Clone(all), func(e entry) bool { return !q.matches(e) })
+			want := slices.DeleteFunc(slices.Clone(all), func(e entry) bool { return !scanMatches(q, e) })
 			if diff := cmp.Diff(idsOf(want[:min(limit, len(want))]), idsOf(got)); diff != "" {
 				rt.Fatalf("search(%v, %d) (-want +got):\n%s", q, limit, diff)
 			}
@@ -365,23 +366,75 @@ func TestSearchMatchesScan(t *testing.T) {
 	})
 }
 
-// An escape in another field makes matches skip its shortcut.
-func TestShortcutChangesNoMatch(t *testing.T) {
-	anyRune := rapid.RuneFrom([]rune("aAİΣ1_결\u1100\u1161\u11a8<\"\x1b[m.: "))
+// scanMatches is query.matches without its search of the raw JSON.
+func scanMatches(q query, e entry) bool {
+	fields := fieldsOf(e.Line)
+	for _, t := range q.terms {
+		if !slices.ContainsFunc(fields, t.matches) {
+			return false
+		}
+	}
+	return !e.Time.Before(q.from) && e.Time.Before(q.to)
+}
+
+// The queries are all parts of the line's value, so most of them match.
+func TestRawSearchHidesNoMatch(t *testing.T) {
+	anyPiece := rapid.SampledFrom([]string{
+		"a", "A", "İ", "\u212a", "É", "Σ", "1", "_", ".", ":", " ", "<", ">", "&", "\u2028", "결", "가",
+		"\u1100\u1161", "\u11a8", `\"`, `\\`, `\/`, `\b`, `\n`, `\t`, `\u0041`, `\u0031`, `\u003a`,
+		`\u003C`, `\u0130`, `\uacb0`, `\ud83d\ude42`, `\u001b[1m`, `\u001B[K`, "u003c",
+	})
 	rapid.Check(t, func(t *rapid.T) {
-		text := []rune(rapid.StringOfN(anyRune, 1, 6, -1).Draw(t, "text"))
-		value, _ := json.Marshal(string(text))
-		for start := range text {
-			for _, name := range []string{"", "a:"} {
-				q, err := parseQuery(name+string(text[start:]), "", "")
-				plain := entry{Time: time.Unix(1, 0), Line: fmt.Appendf(nil, `{"a":%s}`, value)}
-				escaped := entry{Time: plain.Time, Line: fmt.Appendf(nil, `{"a":%s,"\n":[]}`, value)}
-				if err == nil && q.matches(plain) != q.matches(escaped) {
-					t.Fatalf("%v matches %s: %t, want the opposite", q.terms, plain.Line, q.matches(plain))
+		for _, pieces := range rapid.SliceOfN(rapid.SliceOfN(anyPiece, 1, 4), 30, 30).Draw(t, "lines") {
+			line := fmt.Appendf(nil, `{"a":"%s"}`, strings.Join(pieces, ""))
+			e := entry{Time: time.Unix(1, 0), Line: line}
+			record, err := json.Marshal([]entry{{}, e})
+			must(t, err)
+			text := []rune(normalize(fieldsOf(line)[0].value))
+			for start := range text {
+				for end := start + 1; end <= len(text); end++ {
+					for _, name := range []string{"", "a:"} {
+						q, err := parseQuery(name+string(text[start:end]), "", "")
+						if err == nil && scanMatches(q, e) && !(q.matches(e) && q.mayMatch(record)) {
+							t.Fatalf("%q does not match %s, want a match", q.terms, record)
+						}
+					}
 				}
 			}
 		}
 	})
+}
+
+// A new version of Unicode could add a capital whose lower case is ASCII.
+func TestRawSearchFindsEveryCapital(t *testing.T) {
+	for r := range rune(unicode.MaxRune) {
+		if lower := unicode.ToLower(r); lower != r {
+			q, err := parseQuery(string(lower), "", "")
+			if err != nil || !q.mayMatch([]byte(string(r))) {
+				t.Errorf("%q does not match %U (%v), want a match", lower, r, err)
+			}
+		}
+	}
+}
+
+func TestReadSkipsRecords(t *testing.T) {
+	s := openService(t, t.TempDir())
+	for _, line := range []string{`{"a":"Paid 결제"}`, `{"a":"paid <nil>\n\"환불\""}`, `{"a":"결제"}`} {
+		callDirectly(t, s, "POST /ingest", line)
+	}
+	q, err := parseQuery("PAID 결제", "", "")
+	must(t, err)
+	file := s.store.splits[0]
+	if got, err := file.read(q); err != nil || len(got) != 1 || got[0].ID != 0 {
+		t.Errorf("read(%q) = %v, %v, want only the first entry", q.terms, got, err)
+	}
+
+	content, err := os.ReadFile(file.path) // Damage in a skipped record could hide a match.
+	must(t, err)
+	must(t, os.WriteFile(file.path, []byte(strings.Replace(string(content), "nil", "nul", 1)), 0o600))
+	if _, err := file.read(q); !strings.Contains(fmt.Sprint(err), "checksum") {
+		t.Errorf("read(%q) = %v, want an error about the checksum", q.terms, err)
+	}
 }
 
 func TestIndexSkipsFiles(t *testing.T) {
