@@ -21,6 +21,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	_ "embed"
@@ -131,8 +132,9 @@ type region struct {
 	area     float64
 }
 
-// measure sets the bounding box and the area.
-func (r *region) measure() {
+// measure sets the bounding box and the area. It fails if a hole is larger than its outer ring, or
+// has no point inside it. To avoid quadratic time, only the box decides once edgeBudget is spent.
+func (r *region) measure(edgeBudget *int64) error {
 	r.min = r.polygons[0][0][0]
 	r.max = r.min
 	for _, rings := range r.polygons {
@@ -140,11 +142,21 @@ func (r *region) measure() {
 			r.min = point{min(r.min.x, p.x), min(r.min.y, p.y)}
 			r.max = point{max(r.max.x, p.x), max(r.max.y, p.y)}
 		}
-		r.area += rings[0].area()
+		mayContain := func(p point) bool {
+			*edgeBudget -= int64(len(rings[0]))
+			inBox := r.min.x <= p.x && p.x <= r.max.x && r.min.y <= p.y && p.y <= r.max.y
+			return inBox && (*edgeBudget < 0 || rings[0].contains(p))
+		}
+		outerArea := rings[0].area()
+		r.area += outerArea
 		for _, hole := range rings[1:] {
+			if !slices.ContainsFunc(hole, mayContain) || hole.area() > outerArea {
+				return errors.New("a hole is outside its polygon; use a MultiPolygon for islands")
+			}
 			r.area -= hole.area()
 		}
 	}
+	return nil
 }
 
 // A dataset holds the regions of one upload. It never changes, so reading it needs no lock.
@@ -249,22 +261,28 @@ func (u upload) parse() (*dataset, error) {
 	}
 	var file struct {
 		Type     string
-		Features []feature
+		Features json.RawMessage
 		CRS      crs
 	}
 	if err := json.Unmarshal(data, &file); err != nil {
 		return nil, fmt.Errorf("cannot read the file as one FeatureCollection: %w", err)
 	}
-	if file.Type != "FeatureCollection" || len(file.Features) == 0 {
+	// Decoding all features first would need hundreds of bytes for each {} in the file.
+	features := json.NewDecoder(bytes.NewReader(file.Features))
+	first, _ := features.Token()
+	if file.Type != "FeatureCollection" || first != json.Delim('[') || !features.More() {
 		return nil, errors.New("the file must be a FeatureCollection with at least one feature")
 	}
 
 	d := &dataset{byID: map[string]*region{}}
-	for i, f := range file.Features {
+	edgeBudget := 20 * int64(len(data)) // Visiting these edges takes less time than decoding.
+	for i := 0; features.More(); i++ {
+		var f feature
+		decodeErr := features.Decode(&f)
 		id, idErr := f.property(u.IDProperty)
 		name, nameErr := f.property(u.NameProperty)
 		polygons, shapeErr := f.polygons()
-		if err := cmp.Or(idErr, nameErr, shapeErr); err != nil {
+		if err := cmp.Or(decodeErr, idErr, nameErr, shapeErr); err != nil {
 			return nil, fmt.Errorf("features[%d]: %w", i, err)
 		}
 		if d.byID[id] != nil {
@@ -273,7 +291,9 @@ func (u upload) parse() (*dataset, error) {
 
 		r := &region{Layer: "neighbourhood", ID: id, Name: name, polygons: polygons}
 		r.geometry = object{"type": f.Geometry.Type, "coordinates": f.Geometry.Coordinates}
-		r.measure()
+		if err := r.measure(&edgeBudget); err != nil {
+			return nil, fmt.Errorf("features[%d]: %w", i, err)
+		}
 		d.byID[id] = r
 	}
 	d.ids = slices.Sorted(maps.Keys(d.byID))
@@ -344,11 +364,6 @@ func (rings polygon) validate() error {
 			if max(a.x-b.x, b.x-a.x) > 180*degree && !alongPole {
 				return errors.New("an edge spans more than 180°; cut it at the antimeridian")
 			}
-		}
-	}
-	for _, hole := range rings[1:] {
-		if !slices.ContainsFunc(hole, rings[0].contains) || hole.area() > rings[0].area() {
-			return errors.New("a hole is outside its polygon; use a MultiPolygon for islands")
 		}
 	}
 	return nil

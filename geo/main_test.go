@@ -12,6 +12,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -117,6 +118,8 @@ func TestInvalidFileChangesNothing(t *testing.T) {
 	s.check(uploadRoute, "admin", collection(box("old", 0, 0, 9, 9)), 204)
 	for _, test := range []struct{ name, old, new string }{
 		{"no features", `"features"`, `"objects"`},
+		{"empty features", `"features"`, `"features":[],"objects"`},
+		{"features in an object", `"features"`, `"features":{"a":{}},"objects"`},
 		{"wrong type", `"FeatureCollection"`, `"Topology"`},
 		{"two collections", `}}]}`, `}}]}` + borders},
 		{"CRS of the file", `"features"`, otherCRS + `"features"`},
@@ -160,6 +163,51 @@ func TestInvalidFileChangesNothing(t *testing.T) {
 		s.checkOwner(3, 3, "old")
 		s.check("GET /regions/w", "", "", 404, "unknown")
 	})
+}
+
+// The land has a bay in the northeast. With many lakes, the file exceeds its budget of edges.
+func TestIslandsAsHoles(t *testing.T) {
+	const many = 3000
+	var coast strings.Builder
+	for i := range many {
+		fmt.Fprintf(&coast, "[%g,0],", float64(i)/500)
+	}
+	land := "[" + coast.String() + "[8,0],[8,4],[4,4],[4,8],[0,8],[0,0]]"
+	lake, inBay, offshore := rectangle(1, 1, 2, 2), rectangle(5, 5, 6, 6), rectangle(9, 1, 10, 2)
+	const onCoast = "[[4,6],[3,5],[3,7],[4,6]]" // Its first point is outside.
+	for _, test := range []struct {
+		lakes     int
+		last      string
+		wantValid bool
+	}{
+		{1, onCoast, true}, {many, onCoast, true},
+		{1, offshore, false}, {many, offshore, false},
+		{1, inBay, false}, {100, inBay, false},
+		{many, inBay, true}, // This is the cost of linear time.
+		{many, rectangle(0, 0, 8, 8), false},
+	} {
+		file := collection(shape("land", land+strings.Repeat(","+lake, test.lakes)+","+test.last))
+		_, err := upload{file, "id", "name"}.parse()
+		want := "features[0]: a hole is outside its polygon; use a MultiPolygon for islands"
+		if test.wantValid {
+			want = "<nil>"
+		}
+		if fmt.Sprint(err) != want {
+			t.Errorf("parse(%d lakes and %s) = %v, want %s", test.lakes, test.last, err, want)
+		}
+	}
+}
+
+func TestEmptyFeaturesNeedLittleMemory(t *testing.T) {
+	file := collection(slices.Repeat([]string{"{}"}, 100_000)...)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := upload{file, "id", "name"}.parse()
+	runtime.ReadMemStats(&after)
+	ratio := (after.TotalAlloc - before.TotalAlloc) / uint64(len(file))
+	if err == nil || ratio > 11 {
+		t.Errorf("parse() = %v with %d times the file's size, want an error and at most 11", err, ratio)
+	}
 }
 
 // TestValidFiles edits the borders, and then looks up a point in Town.
