@@ -208,7 +208,7 @@ func toDegrees(units int64) float64 { return float64(units) / degree }
 
 // UnmarshalJSON reads a GeoJSON position, and ignores its altitude.
 func (p *point) UnmarshalJSON(data []byte) error {
-	var numbers []json.Number
+	numbers := make([]json.Number, 0, 3) // Growing it would cost an allocation for each point.
 	err := json.Unmarshal(data, &numbers)
 	if err != nil || len(numbers) < 2 {
 		return fmt.Errorf("got %.60s, want [longitude, latitude]", data)
