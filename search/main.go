@@ -14,7 +14,7 @@
 // only the listings of the rarest key, checks their text, and ranks the matches with BM25. The
 // indexes are in memory, and each start rebuilds them from a journal of all changes.
 //
-// Start reading at index.search. To store something new, extend change and index.apply.
+// Start reading at index.prepare and scan.run. To store something new, extend change and index.apply.
 package main
 
 import (
@@ -27,6 +27,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"hash/maphash"
 	"log/slog"
 	"maps"
 	"math"
@@ -38,6 +39,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"unicode"
 	"unicode/utf8"
@@ -146,51 +148,75 @@ func normalize(text string) string {
 	return serve.ComposeHangul(strings.Map(toASCII, text))
 }
 
-// Chinese and Japanese also join words without spaces, so they are indexed like Korean.
-const syllables = `\p{Hangul}\p{Han}\p{Hiragana}\p{Katakana}ー`
+// Adjacent characters of the same class form a word.
+type class int
 
-// wordPattern matches a run of syllables, or captures a run of other letters and digits. It finds
-// those by excluding spaces, punctuation, symbols, controls and the mark that follows an emoji.
-var wordPattern = regexp.MustCompile(
-	`[` + syllables + `]+|([^\pZ\pP\pS\pC\x{FE0F}` + syllables + `]+)`)
+const (
+	separator class = iota
+	syllable        // of Korean, or of Chinese or Japanese, which also join words without spaces
+	number          // It splits 270mm, because people search for 270 too.
+	letter          // or a single digit, because 6s is not 6
+)
 
-// longNumber splits 270mm, because people search for 270 too. One digit stays, because 6s is not 6.
-var longNumber = regexp.MustCompile(`\d\d+`)
+// classOf returns the class of the character r at text[i].
+func classOf(r rune, text string, i int) class {
+	isDigit := func(i int) bool { return i >= 0 && i < len(text) && '0' <= text[i] && text[i] <= '9' }
+	switch {
+	case isDigit(i) && (isDigit(i-1) || isDigit(i+1)):
+		return number
+	case r <= unicode.MaxASCII && (unicode.IsLetter(r) || isDigit(i)): // The tables below are slow.
+		return letter
+	case r <= unicode.MaxASCII || r == '\uFE0F': // This mark follows an emoji.
+		return separator
+	case r == 'ー' || unicode.In(r, unicode.Hangul, unicode.Han, unicode.Hiragana, unicode.Katakana):
+		return syllable
+	case unicode.In(r, unicode.L, unicode.N, unicode.M):
+		return letter
+	}
+	return separator
+}
 
 // searchable returns the words of text: "아이폰 S24!" becomes "아이폰 <s> <24>". Matching is then a
 // substring test, in which 폰 is part of 아이폰, but <24> is not part of <240>.
 func searchable(text string) string {
-	var words []string
-	for _, match := range wordPattern.FindAllStringSubmatch(normalize(text), -1) {
-		if match[1] == "" {
-			words = append(words, match[0])
+	text = normalize(text) + " "
+	words := make([]byte, 0, 1024)
+	start, previous := 0, separator
+	for i, r := range text {
+		current := classOf(r, text, i)
+		switch {
+		case current == previous:
+			continue
+		case previous == syllable:
+			words = append(words, " "+text[start:i]...)
+		case previous != separator:
+			words = append(words, " <"+strings.ToLower(text[start:i])+">"...)
 		}
-		for part := range strings.FieldsSeq(longNumber.ReplaceAllString(match[1], " $0 ")) {
-			words = append(words, "<"+strings.ToLower(part)+">")
-		}
+		start, previous = i, current
 	}
-	return strings.Join(words, " ")
+	return strings.TrimPrefix(string(words), " ")
 }
 
-// termsOf returns the distinct terms of a searchable text. A query needs a single syllable only if
+// eachTerm calls visit for the terms of a searchable text. A query needs a single syllable only if
 // it is a word by itself, such as 책 (book). A listing needs everySyllable, so that 책 finds 동화책.
-func termsOf(text string, everySyllable bool) []string {
-	var terms []string
+func eachTerm(text string, everySyllable bool, visit func(term string)) {
 	for word := range strings.FieldsSeq(text) {
-		runes := []rune(word)
-		if runes[0] == '<' || len(runes) == 1 {
-			terms = append(terms, word)
+		if word[0] == '<' || utf8.RuneCountInString(word) == 1 {
+			visit(word)
 			continue
 		}
-		for i := range len(runes) - 1 {
-			terms = append(terms, string(runes[i:i+2]))
-		}
-		if everySyllable {
-			terms = append(terms, strings.Split(word, "")...)
+		previous := 0
+		for i, r := range word {
+			end := i + utf8.RuneLen(r)
+			if i > 0 {
+				visit(word[previous:end])
+			}
+			if everySyllable {
+				visit(word[i:end])
+			}
+			previous = i
 		}
 	}
-	slices.Sort(terms)
-	return slices.Compact(terms)
 }
 
 // asPrefix returns a searchable text without the end of its last word, so that "<book" is part of
@@ -207,27 +233,31 @@ func asPrefix(text string) string {
 	return strings.TrimSuffix(text, ">")
 }
 
-// keysOf returns the distinct keys of the terms, and of a seller unless that is empty.
-func keysOf(terms []string, seller string) []string {
-	keys := []string{everyListing}
-	if seller != "" {
-		keys = append(keys, "@"+seller)
+// keysOf returns a word's first two and four letters. For a shorter word, both keys are equal, and
+// for a term that must match exactly, both are that term.
+func keysOf(term string) (short, long string) {
+	if asPrefix(term) == term {
+		return term, term
 	}
-	for _, term := range terms {
-		prefix := asPrefix(term)
-		if prefix == term {
-			keys = append(keys, term)
-			continue
+	count := 0
+	for i := range term {
+		switch count {
+		case len("<bo"):
+			short = term[:i]
+		case len("<book"):
+			return short, term[:i]
 		}
-		runes := []rune(prefix)
-		keys = append(keys, string(runes[:len("<bo")]))
-		if len(runes) >= len("<book") {
-			keys = append(keys, string(runes[:len("<book")]))
-		}
+		count++
 	}
-	slices.Sort(keys)
-	return slices.Compact(keys)
+	return short, short
 }
+
+// A hash stands for a key in the index. It is faster, and does not keep a deleted text in memory.
+type hash uint64
+
+var hashSeed = maphash.MakeSeed()
+
+func hashOf(key string) hash { return hash(maphash.String(hashSeed, key)) }
 
 // everyListing is a key that all listings have, so that the empty query finds them.
 const everyListing = "*"
@@ -242,6 +272,7 @@ var (
 	sizeOrShape = regexp.MustCompile(`\d(\pL*\*\pL*\d+)+["”]?` + // 120*60 or W80*D30*H72
 		`|\d["”]` + // 27"
 		`|[ㄱ-ㅣ][자형]`) // ㄱ자 (L-shaped)
+	digits = regexp.MustCompile(`\d+`)
 )
 
 // noWord is a phrase that no searchable text contains.
@@ -250,7 +281,8 @@ const noWord = "<>"
 // parseQuery returns the searchable phrases that a listing must all contain. Most phrases are one
 // word, but "t-shirt" and "270mm" are two that must be adjacent. The limit counts 270mm once.
 func parseQuery(q string) ([]string, error) {
-	if len(q) > maxQueryBytes || len(wordPattern.FindAllString(normalize(q), -1)) > maxQueryWords {
+	if len(q) > maxQueryBytes ||
+		len(strings.Fields(searchable(digits.ReplaceAllString(normalize(q), "0")))) > maxQueryWords {
 		return nil, fmt.Errorf("the limit is %d bytes and %d words", maxQueryBytes, maxQueryWords)
 	}
 	var phrases []string
@@ -272,7 +304,8 @@ func parseQuery(q string) ([]string, error) {
 	return phrases, nil
 }
 
-// A listing is a document in the index. Never modify one, because handlers read it after unlocking.
+// A listing is a document in the index. Never modify one after link, because handlers read it after
+// unlocking.
 type listing struct {
 	document
 	text   string // the searchable title and body
@@ -280,30 +313,43 @@ type listing struct {
 	serial int    // higher for a later write
 }
 
+// eachKey calls visit for a listing's keys, which can repeat. Each term is one too, for its count.
+func (l *listing) eachKey(visit func(hash)) {
+	visit(hashOf(everyListing))
+	visit(hashOf("@" + l.Seller))
+	eachTerm(l.text, true, func(term string) {
+		visit(hashOf(term))
+		if short, long := keysOf(term); short != term {
+			visit(hashOf(short))
+			visit(hashOf(long))
+		}
+	})
+}
+
 func compareSerial(l *listing, serial int) int { return cmp.Compare(l.serial, serial) }
 
 // postings is the inverted index of one region. It maps a key to the listings that have it, the
 // oldest first.
-type postings map[string][]*listing
+type postings map[hash][]*listing
 
 type index struct {
 	listings map[string]*listing // by ID
-	regions  map[string]postings
-	sizes    map[string]int // by seller: the sum for their listings
-	serial   int            // of the newest listing
-	version  int            // the number of changes
+	regions  map[string]postings // nil until linkAll
+	sizes    map[string]int      // by seller: the sum for their listings
+	serial   int                 // of the newest listing
+	version  int                 // the number of changes
+	scans    atomic.Int64        // that are running, and read the postings' slices without a lock
 
 	// These cover all regions, so that scores from different regions are comparable.
-	listingsWith map[string]int // by term
+	listingsWith map[hash]int // by key
 	totalLength  int
 }
 
 func newIndex() *index {
 	return &index{
 		listings:     map[string]*listing{},
-		regions:      map[string]postings{},
 		sizes:        map[string]int{},
-		listingsWith: map[string]int{},
+		listingsWith: map[hash]int{},
 	}
 }
 
@@ -315,22 +361,41 @@ type change struct {
 
 func (x *index) apply(c change) {
 	x.version++
-	if old := x.listings[c.ID]; old != nil {
-		x.remove(old)
+	isLinked := x.regions != nil
+	if old := x.listings[c.ID]; old != nil && isLinked {
+		x.unlink(old)
 	}
-	if c.Document != nil {
-		x.add(*c.Document)
+	delete(x.listings, c.ID)
+	if c.Document == nil {
+		return
+	}
+	x.serial++
+	x.listings[c.ID] = &listing{document: *c.Document, serial: x.serial}
+	if isLinked {
+		x.link(x.listings[c.ID])
 	}
 }
 
-func (x *index) add(d document) {
-	title := searchable(d.Title)
-	text := title + "\n" + title + "\n" + searchable(d.Body) // A word in the title counts twice.
-	x.serial++
-	d.Version = d.digest()
-	d.Seller = sellerOf(d.ID)
-	l := &listing{document: d, text: text, length: len(strings.Fields(text)), serial: x.serial}
-	x.listings[l.ID] = l
+// linkAll builds the indexes once the journal is loaded, so that deleted listings cost little.
+// Finishing one region before the next keeps its index in the CPU's cache.
+func (x *index) linkAll() {
+	x.regions = map[string]postings{}
+	for _, l := range slices.SortedFunc(maps.Values(x.listings), func(a, b *listing) int {
+		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.serial, b.serial))
+	}) {
+		x.link(l)
+	}
+}
+
+// link completes a new listing, and makes it searchable.
+func (x *index) link(l *listing) {
+	title := searchable(l.Title)
+	l.text = title + "\n" + title + "\n" + searchable(l.Body) // A word in the title counts twice.
+	for range strings.FieldsSeq(l.text) {
+		l.length++
+	}
+	l.Version = l.digest()
+	l.Seller = sellerOf(l.ID)
 	x.totalLength += l.length
 	x.sizes[l.Seller] += l.size()
 
@@ -338,35 +403,37 @@ func (x *index) add(d document) {
 		x.regions[l.Region] = postings{}
 	}
 	region := x.regions[l.Region]
-	terms := termsOf(l.text, true)
-	for _, key := range keysOf(terms, l.Seller) {
-		region[key] = append(region[key], l)
-	}
-	for _, term := range terms {
-		x.listingsWith[term]++
-	}
+	l.eachKey(func(key hash) {
+		if list := region[key]; len(list) == 0 || list[len(list)-1] != l {
+			region[key] = append(list, l)
+			x.listingsWith[key]++
+		}
+	})
 }
 
-func (x *index) remove(l *listing) {
-	delete(x.listings, l.ID)
+func (x *index) unlink(l *listing) {
 	x.totalLength -= l.length
 	x.sizes[l.Seller] -= l.size()
 
 	region := x.regions[l.Region]
-	terms := termsOf(l.text, true)
-	for _, key := range keysOf(terms, l.Seller) {
-		i, _ := slices.BinarySearchFunc(region[key], l.serial, compareSerial)
-		region[key] = slices.Delete(region[key], i, i+1)
+	l.eachKey(func(key hash) {
+		list := region[key]
+		i, found := slices.BinarySearchFunc(list, l.serial, compareSerial)
+		if !found {
+			return
+		}
+		if x.scans.Load() > 0 {
+			list = slices.Clone(list)
+		}
+		region[key] = slices.Delete(list, i, i+1)
+		x.listingsWith[key]--
 		if len(region[key]) == 0 {
 			delete(region, key)
 		}
-	}
-	for _, term := range terms {
-		x.listingsWith[term]--
-		if x.listingsWith[term] == 0 {
-			delete(x.listingsWith, term)
+		if x.listingsWith[key] == 0 {
+			delete(x.listingsWith, key)
 		}
-	}
+	})
 	if len(region) == 0 {
 		delete(x.regions, l.Region)
 	}
@@ -395,38 +462,71 @@ func (q query) compare(a, b hit) int {
 	return cmp.Compare(a.Document.ID, b.Document.ID)
 }
 
-// search returns up to limit listings that contain all phrases. If last is not nil, it starts after
-// that hit, even if its listing has been deleted.
-func (x *index) search(last *hit, q query, limit int) []hit {
+// A scan has all that a query needs from the index, so a slow one blocks no one while it runs.
+type scan struct {
+	query
+	candidates    [][]*listing // for each region: the listings of its rarest key
+	terms         []string
+	rarities      []float64 // for each term
+	averageLength float64
+}
+
+// prepare returns the scan for a query. It reads no listing, so it is quick. Subtract the scan from
+// x.scans when it is done.
+func (x *index) prepare(q query) scan {
+	x.scans.Add(1)
+	total := float64(len(x.listings))
+	s := scan{query: q, averageLength: float64(x.totalLength) / total}
+	eachTerm(strings.Join(q.phrases, " "), false, func(term string) { s.terms = append(s.terms, term) })
+	slices.Sort(s.terms)
+	s.terms = slices.Compact(s.terms)
+	var keys []hash
+	if q.seller != "" {
+		keys = append(keys, hashOf("@"+q.seller))
+	}
+	for _, term := range s.terms {
+		_, key := keysOf(term)
+		keys = append(keys, hashOf(key))
+		withTerm := float64(x.listingsWith[hashOf(term)])
+		s.rarities = append(s.rarities, math.Log(1+(total-withTerm+0.5)/(withTerm+0.5)))
+	}
+
 	if len(q.regions) == 0 {
 		q.regions = slices.Collect(maps.Keys(x.regions))
 	}
-	terms := termsOf(strings.Join(q.phrases, " "), false)
-	keys := keysOf(terms, q.seller)
+	for _, name := range q.regions {
+		region := x.regions[name]
+		rarest := region[hashOf(everyListing)]
+		for _, key := range keys {
+			if len(region[key]) < len(rarest) {
+				rarest = region[key]
+			}
+		}
+		s.candidates = append(s.candidates, rarest)
+	}
+	return s
+}
+
+// run returns up to limit listings that contain all phrases. If last is not nil, it starts after that
+// hit, even if its listing has been deleted.
+func (s scan) run(last *hit, limit int) []hit {
 	var prefixes []string
-	for _, phrase := range q.phrases {
+	for _, phrase := range s.phrases {
 		prefixes = append(prefixes, asPrefix(phrase))
 	}
 
 	hits := []hit{} // the first ones so far, in order
-	for _, name := range q.regions {
-		region := x.regions[name]
-		candidates := region[everyListing]
-		for _, key := range keys {
-			if len(region[key]) < len(candidates) {
-				candidates = region[key]
-			}
-		}
-		if q.order == "newest" && last != nil {
+	for _, candidates := range s.candidates {
+		if s.order == "newest" && last != nil {
 			older, _ := slices.BinarySearchFunc(candidates, last.serial, compareSerial)
 			candidates = candidates[:older]
 		}
 		for _, l := range slices.Backward(candidates) {
 			isFull := len(hits) == limit
-			if q.order == "newest" && isFull && l.serial < hits[limit-1].serial {
+			if s.order == "newest" && isFull && l.serial < hits[limit-1].serial {
 				break // The rest of this region is even older.
 			}
-			if q.seller != "" && l.Seller != q.seller {
+			if s.seller != "" && l.Seller != s.seller {
 				continue
 			}
 			// Only the text can decide: "자전 충전거치대" has both bigrams of 자전거, but not the word.
@@ -434,14 +534,14 @@ func (x *index) search(last *hit, q query, limit int) []hit {
 			if slices.ContainsFunc(prefixes, isMissing) {
 				continue
 			}
-			h := hit{&l.document, x.score(l, terms), l.serial}
-			if last != nil && q.compare(h, *last) <= 0 {
+			h := hit{&l.document, s.score(l), l.serial}
+			if last != nil && s.compare(h, *last) <= 0 {
 				continue // It belongs to an earlier page.
 			}
-			if isFull && q.compare(h, hits[limit-1]) > 0 {
+			if isFull && s.compare(h, hits[limit-1]) > 0 {
 				continue // It belongs to a later page.
 			}
-			i, _ := slices.BinarySearchFunc(hits, h, q.compare)
+			i, _ := slices.BinarySearchFunc(hits, h, s.compare)
 			hits = slices.Insert(hits, i, h)
 			hits = hits[:min(limit, len(hits))]
 		}
@@ -451,27 +551,24 @@ func (x *index) search(last *hit, q query, limit int) []hit {
 
 // score returns BM25, which favors rare terms, repeated terms and short listings. It adds a bonus for
 // each word that matches exactly, so that those listings rank above matches of a prefix.
-func (x *index) score(l *listing, terms []string) float64 {
+func (s scan) score(l *listing) float64 {
 	const k1 = 1.2 // how much repeating a term helps
 	const b = 0.75 // how much a long text hurts
-	total := float64(len(x.listings))
-	relativeLength := float64(l.length) / (float64(x.totalLength) / total)
+	relativeLength := float64(l.length) / s.averageLength
 
 	var score, highestScore, exactWords float64
-	for _, term := range terms {
-		withTerm := float64(x.listingsWith[term])
-		rarity := math.Log(1 + (total-withTerm+0.5)/(withTerm+0.5))
+	for i, term := range s.terms {
 		prefix := asPrefix(term)
 		if prefix != term && strings.Contains(l.text, term) {
 			exactWords++
 			prefix = term
 		}
-		// A long query over long listings would block everyone, so the terms share maxScanBytes.
+		// A long query over long listings would take seconds, so the terms share maxScanBytes.
 		// The title comes first in the text, and a hit has each term at least once.
-		scanned := l.text[:min(len(l.text), maxScanBytes/len(terms))]
+		scanned := l.text[:min(len(l.text), maxScanBytes/len(s.terms))]
 		count := float64(max(1, strings.Count(scanned, prefix)))
-		score += rarity * count * (k1 + 1) / (count + k1*(1-b+b*relativeLength))
-		highestScore += rarity * (k1 + 1)
+		score += s.rarities[i] * count * (k1 + 1) / (count + k1*(1-b+b*relativeLength))
+		highestScore += s.rarities[i] * (k1 + 1)
 	}
 	return score + exactWords*highestScore
 }
@@ -480,6 +577,7 @@ var errUnknown = serve.Errorf(404, "unknown", "no such listing")
 
 type service struct {
 	serve.Access
+	turns serve.Semaphores[string] // by user; see find
 
 	mu      sync.Mutex // guards the fields below
 	index   *index
@@ -523,7 +621,7 @@ func (q query) checksum() uint32 {
 
 // parseCursor returns the last hit of the previous page, or nil for an empty cursor. It fails if the
 // cursor is from another query, or if the scores that it depends on have changed.
-func (x *index) parseCursor(text string, q query) (*hit, error) {
+func (q query) parseCursor(text string, version int) (*hit, error) {
 	if text == "" {
 		return nil, nil
 	}
@@ -536,27 +634,31 @@ func (x *index) parseCursor(text string, q query) (*hit, error) {
 		return nil, serve.Errorf(400, "cursor-invalid", "cursor must be a next from the same search")
 	}
 	isByScore := q.order != "newest" && len(q.phrases) > 0
-	if isByScore && c.Version != x.version {
+	if isByScore && c.Version != version {
 		return nil, serve.Errorf(410, "cursor-forgotten", "a write has changed the scores; start again")
 	}
 	return &hit{&document{ID: c.ID}, c.Score, c.Serial}, nil
 }
 
-// find returns the hits after a cursor and the index's version, unless the client has left while it
-// waited for the lock. Otherwise one client could queue any number of searches by disconnecting.
+// find returns the hits after a cursor, and the index's version. A user's searches take turns, so
+// that slow ones occupy only one core.
 func (s *service) find(
-	ctx context.Context, q query, cursorText string, limit int,
+	ctx context.Context, user string, q query, cursorText string, limit int,
 ) (hits []hit, version int, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if ctx.Err() != nil {
+	release, err := s.turns.Acquire(ctx, user, 1)
+	if err != nil {
 		return nil, 0, serve.Errorf(499, "client-gone", "the client has closed the connection")
 	}
-	after, err := s.index.parseCursor(cursorText, q)
+	defer release()
+	s.mu.Lock()
+	prepared, version := s.index.prepare(q), s.index.version
+	s.mu.Unlock()
+	defer s.index.scans.Add(-1)
+	last, err := q.parseCursor(cursorText, version)
 	if err != nil {
 		return nil, 0, err
 	}
-	return s.index.search(after, q, limit), s.index.version, nil
+	return prepared.run(last, limit), version, nil
 }
 
 func (s *service) routes() []serve.Route {
@@ -600,7 +702,7 @@ func (s *service) putDocument(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	editedVersion := d.Version
-	d.Seller, d.Version = "", "" // index.add derives them.
+	d.Seller, d.Version = "", "" // index.link derives them.
 	if err := s.put(d, editedVersion, quota); err != nil {
 		return err
 	}
@@ -627,7 +729,7 @@ func (s *service) deleteDocument(w http.ResponseWriter, r *http.Request) error {
 	return serve.NoContent(w, s.journal.Add(change{ID: id}))
 }
 
-func (s *service) search(w http.ResponseWriter, r *http.Request, _ string) error {
+func (s *service) search(w http.ResponseWriter, r *http.Request, user string) error {
 	limit, err := serve.ReadLimit(r, defaultPageSize, maxPageSize)
 	if err != nil {
 		return err
@@ -645,7 +747,7 @@ func (s *service) search(w http.ResponseWriter, r *http.Request, _ string) error
 	regions = slices.Compact(regions)
 
 	q := query{phrases, regions, r.FormValue("seller"), order}
-	hits, version, err := s.find(r.Context(), q, r.FormValue("cursor"), limit+1)
+	hits, version, err := s.find(r.Context(), user, q, r.FormValue("cursor"), limit+1)
 	if err != nil {
 		return err
 	}
@@ -684,6 +786,7 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	if err != nil {
 		return err
 	}
+	s.index.linkAll()
 
 	handler := serve.Handler(openapi, maxBodyBytes, s.routes())
 	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}

@@ -15,6 +15,8 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -127,7 +129,7 @@ func TestOverlappingWordsAndReplacedListings(t *testing.T) {
 		"an exact word comes first":      {"1:aa 2:aaa 1:aa 3:a", "aa", "1 2"},
 		"a repeated bigram":              {"1:자자자자자자", "자자", "1"},
 	} {
-		x := newIndex()
+		x := emptyIndex()
 		for listing := range strings.FieldsSeq(test.listings) {
 			id, title, _ := strings.Cut(listing, ":")
 			x.apply(change{ID: id, Document: &document{ID: id, Title: title}})
@@ -135,7 +137,7 @@ func TestOverlappingWordsAndReplacedListings(t *testing.T) {
 		phrases, err := parseQuery(test.query)
 		must(t, err)
 		var ids []string
-		for _, h := range x.search(nil, query{phrases: phrases}, 10) {
+		for _, h := range x.prepare(query{phrases: phrases}).run(nil, 10) {
 			ids = append(ids, h.Document.ID)
 		}
 		if got := strings.Join(ids, " "); got != test.want {
@@ -151,12 +153,101 @@ func TestOverlappingWordsAndReplacedListings(t *testing.T) {
 	}
 }
 
+func emptyIndex() *index {
+	x := newIndex()
+	x.linkAll()
+	return x
+}
+
 // With fewer keys, a search would still be correct, but would read more listings.
-func TestKeys(t *testing.T) {
-	got := keysOf(termsOf(searchable("Bookcase box a 270 자전거"), false), "anna")
-	want := []string{everyListing, "<270>", "<a>", "<bo", "<book", "@anna", "자전", "전거"}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("the keys (-want +got):\n%s", diff)
+func TestSearchReadsTheListingsOfItsRarestKey(t *testing.T) {
+	x := emptyIndex()
+	for id, title := range map[string]string{
+		"anna:1": "Bookcase", "anna:2": "book box", "bo:1": "boot 270", "bo:2": "자전거 a", "bo:3": "전거 abc",
+	} {
+		x.apply(change{id, &document{ID: id, Title: title}})
+	}
+	for _, test := range []struct {
+		q, seller string
+		want      int
+	}{
+		{"", "", 5}, {"", "anna", 2}, {"boo", "", 3}, {"book", "", 2}, {"bookshelf", "", 2},
+		{"boo 270", "", 1}, {"a", "", 1}, {"전거", "", 2}, {"자전거", "", 1}, {"거", "", 2},
+	} {
+		phrases, err := parseQuery(test.q)
+		must(t, err)
+		if got := x.prepare(query{phrases: phrases, seller: test.seller}).candidates[0]; len(got) != test.want {
+			t.Errorf("%q of %q reads %d listings, want %d", test.q, test.seller, len(got), test.want)
+		}
+	}
+}
+
+func TestSearchableMatchesPatterns(t *testing.T) {
+	const syllables = `\p{Hangul}\p{Han}\p{Hiragana}\p{Katakana}ー`
+	word := regexp.MustCompile(`[` + syllables + `]+|([^\pZ\pP\pS\pC\x{FE0F}` + syllables + `]+)`)
+	number := regexp.MustCompile(`\d\d+`)
+	check := func(text string) {
+		var words []string
+		for _, match := range word.FindAllStringSubmatch(normalize(text), -1) {
+			if match[1] == "" {
+				words = append(words, match[0])
+			}
+			for part := range strings.FieldsSeq(number.ReplaceAllString(match[1], " $0 ")) {
+				words = append(words, "<"+strings.ToLower(part)+">")
+			}
+		}
+		if got, want := searchable(text), strings.Join(words, " "); got != want {
+			t.Fatalf("searchable(%q) = %q, want %q", text, got, want)
+		}
+	}
+	for r := range rune(0x20100) {
+		check(string(r))
+	}
+	random, pieces := rand.New(rand.NewPCG(1, 2)), strings.Split("1|2|７|a|É|\u0301|책|ー|٣|-| |\xff", "|")
+	for range 10_000 {
+		var text string
+		for range random.IntN(8) {
+			text += pieces[random.IntN(len(pieces))]
+		}
+		check(text)
+	}
+}
+
+func TestStartIndexesOnlyWhatRemains(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	running, started := emptyIndex(), newIndex()
+	for n := range 500 {
+		c := change{ID: fmt.Sprint("anna:", random.IntN(50))}
+		if random.IntN(3) > 0 {
+			c.Document = &document{ID: c.ID, Title: fmt.Sprint("책상 desk ", n), Region: fmt.Sprint(n % 3)}
+		}
+		running.apply(c)
+		started.apply(c)
+	}
+	if len(started.listingsWith) > 0 {
+		t.Error("the journal's records were indexed before linkAll")
+	}
+	started.linkAll()
+	everyField := cmp.Exporter(func(reflect.Type) bool { return true })
+	if diff := cmp.Diff(running, started, everyField); diff != "" {
+		t.Errorf("the index (-while running +after a start):\n%s", diff)
+	}
+}
+
+// A scan runs without the lock, so later writes must not change its result.
+func TestScanIgnoresLaterWrites(t *testing.T) {
+	x := emptyIndex()
+	put := func(id string) { x.apply(change{id, &document{ID: id, Title: "desk"}}) }
+	for _, id := range []string{"a", "b", "c"} {
+		put(id)
+	}
+	prepared := x.prepare(query{phrases: []string{"<desk>"}})
+	want := toJSON(t, prepared.run(nil, 10))
+	x.apply(change{ID: "c"})
+	put("d")
+	put("a")
+	if got := toJSON(t, prepared.run(nil, 10)); got != want || strings.Count(got, "desk") != 3 {
+		t.Errorf("the hits after the writes are %s, want %s", got, want)
 	}
 }
 
@@ -164,7 +255,7 @@ func TestKeys(t *testing.T) {
 func TestBeginningsMatchScan(t *testing.T) {
 	anyWords := rapid.SliceOfN(rapid.StringOfN(rapid.RuneFrom([]rune("aaaé")), 1, 6, -1), 1, 3)
 	rapid.Check(t, func(t *rapid.T) {
-		x, q := newIndex(), anyWords.Draw(t, "query")
+		x, q := emptyIndex(), anyWords.Draw(t, "query")
 		q = slices.Compact(slices.Sorted(slices.Values(q)))
 		exactWords := map[string]int{} // by the ID of each match
 		for i := range 30 {
@@ -186,7 +277,7 @@ func TestBeginningsMatchScan(t *testing.T) {
 		phrases, err := parseQuery(strings.Join(q, " "))
 		must(t, err)
 		var got []int
-		for _, h := range x.search(nil, query{phrases: phrases}, 100) {
+		for _, h := range x.prepare(query{phrases: phrases}).run(nil, 100) {
 			if _, isMatch := exactWords[h.Document.ID]; !isMatch {
 				t.Errorf("%q finds %q", q, h.Document.Title)
 			}
@@ -461,6 +552,7 @@ func openService(t *testing.T, path string) testService {
 	x, dir := newIndex(), openDir(t, path)
 	j, err := journal.Open(dir, "journal", x.apply)
 	must(t, err)
+	x.linkAll()
 	return testService{&service{UserHeader: "X-User", Admin: "admin", index: x, journal: j}, dir}
 }
 
@@ -511,7 +603,7 @@ func TestFailedWriteIsInvisible(t *testing.T) {
 func TestIndexMatchesScan(t *testing.T) {
 	anyRune, anyRegion := rapid.RuneFrom([]rune("자전거책 ")), rapid.SampledFrom([]string{"a", "b", "c"})
 	rapid.Check(t, func(t *rapid.T) {
-		x := newIndex()
+		x := emptyIndex()
 		var newestFirst []document
 		remove := func(t *rapid.T) (id string) {
 			id = fmt.Sprint(rapid.IntRange(0, 20).Draw(t, "id"))
@@ -539,7 +631,7 @@ func TestIndexMatchesScan(t *testing.T) {
 				}
 				check := func(order string, limit int, options ...cmp.Option) {
 					var got []string
-					for _, hit := range x.search(nil, query{words, regions, "", order}, limit) {
+					for _, hit := range x.prepare(query{words, regions, "", order}).run(nil, limit) {
 						got = append(got, hit.Document.ID)
 					}
 					if diff := cmp.Diff(want[:min(limit, len(want))], got, options...); diff != "" {
@@ -561,13 +653,13 @@ func TestIndexMatchesScan(t *testing.T) {
 }
 
 func TestScore(t *testing.T) {
-	x := newIndex()
-	x.add(document{ID: "a", Region: "mapo", Title: "desk"})
-	x.add(document{ID: "b", Region: "jung", Title: "old red chair"})
+	x := emptyIndex()
+	x.apply(change{"a", &document{ID: "a", Region: "mapo", Title: "desk"}})
+	x.apply(change{"b", &document{ID: "b", Region: "jung", Title: "old red chair"}})
 	// One of two listings has the term. It counts twice there, in a text of half the average length.
 	// The bonus for an exact word is the limit of that.
 	want := math.Log(2)*2*2.2/(2+1.2*(0.25+0.75*0.5)) + math.Log(2)*2.2
-	if got := x.search(nil, query{phrases: []string{"<desk>"}}, 1)[0].Score; math.Abs(got-want) > 1e-9 {
+	if got := x.prepare(query{phrases: []string{"<desk>"}}).run(nil, 1)[0].Score; math.Abs(got-want) > 1e-9 {
 		t.Errorf("the score is %v, want %v", got, want)
 	}
 }
@@ -587,12 +679,12 @@ func TestScoreOfLongQueryIsBounded(t *testing.T) {
 		word = append(word, '가'+i)
 	}
 	filler := strings.Repeat("책", 1000)
-	x := newIndex()
-	x.add(document{ID: "once", Title: "a", Body: filler + string(word)})
-	x.add(document{ID: "twice", Title: "a", Body: filler + string(word) + string(word)})
+	x := emptyIndex()
+	x.apply(change{"once", &document{ID: "once", Title: "a", Body: filler + string(word)}})
+	x.apply(change{"twice", &document{ID: "twice", Title: "a", Body: filler + string(word) + string(word)}})
 	for length, wantRepeatCounts := range map[int]bool{10: true, 160: false} {
-		terms := termsOf(string(word[:length]), false)
-		once, twice := x.score(x.listings["once"], terms), x.score(x.listings["twice"], terms)
+		s := x.prepare(query{phrases: []string{string(word[:length])}})
+		once, twice := s.score(x.listings["once"]), s.score(x.listings["twice"])
 		if once <= 0 || (twice > once) != wantRepeatCounts {
 			t.Errorf("%d syllables: the scores are %v and %v, want the repeat to count = %t",
 				length, once, twice, wantRepeatCounts)
@@ -600,13 +692,20 @@ func TestScoreOfLongQueryIsBounded(t *testing.T) {
 	}
 }
 
-func TestAbandonedSearchIsSkipped(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
+func TestOnlyTheSameUserWaitsForASearch(t *testing.T) {
+	s := &service{index: emptyIndex()}
+	release, err := s.turns.Acquire(t.Context(), "eve", 1)
+	must(t, err)
+	defer release()
+	ctx, leave := context.WithCancel(t.Context())
+	leave()
 	r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/search", nil)
-	s := &service{index: newIndex()}
-	if err := s.search(httptest.NewRecorder(), r, "kim"); !strings.HasPrefix(fmt.Sprint(err), "499") {
-		t.Errorf("search() = %v, want a 499", err)
+	must(t, s.search(httptest.NewRecorder(), r, "kim"))
+	if got := s.index.scans.Load(); got != 0 {
+		t.Errorf("%d scans are running after the search, want 0", got)
+	}
+	if err := s.search(httptest.NewRecorder(), r, "eve"); !strings.HasPrefix(fmt.Sprint(err), "499") {
+		t.Errorf("an abandoned search that must wait = %v, want a 499", err)
 	}
 }
 
@@ -614,7 +713,7 @@ func TestAbandonedSearchIsSkipped(t *testing.T) {
 // changes listings between the pages, including the one at the cursor.
 func TestPages(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	s := &service{index: newIndex()}
+	s := &service{index: emptyIndex()}
 	put := func(id string) {
 		d := document{ID: id, Title: "desk" + strings.Repeat(" old", random.IntN(4))}
 		d.Region = fmt.Sprint(random.IntN(3))
@@ -635,7 +734,7 @@ func TestPages(t *testing.T) {
 		}
 		q := query{test.phrases, test.regions, "", test.order}
 		var got, want []string
-		for _, h := range s.index.search(nil, q, 1000) {
+		for _, h := range s.index.prepare(q).run(nil, 1000) {
 			want = append(want, h.Document.ID)
 		}
 		changed := map[string]bool{}
