@@ -395,21 +395,9 @@ func (s *split) mayMatch(q query) bool {
 // read returns the entries of the records that may match. After many entries it decodes all records,
 // because few could be skipped. It stops at s.size, so a write can append at the same time.
 func (s *split) read(q query) (entries []entry, err error) {
-	var end int64
-	err = journal.EachLine(s.path, 0, s.size, func(line []byte) (err error) {
-		var batch []entry
-		if data := journal.Parse(line); data == nil {
-			err = errors.New("wrong checksum; restore a backup")
-		} else if len(entries) > maxHits || q.mayMatch(data) {
-			err = journal.Decode(data, &batch)
-		}
-		if err != nil {
-			return fmt.Errorf("cannot read %s at byte %d: %w", s.path, end, err)
-		}
-		entries = append(entries, batch...)
-		end += int64(len(line))
-		return nil
-	})
+	add := func(batch []entry) { entries = append(entries, batch...) }
+	skip := func(data []byte) bool { return len(entries) <= maxHits && !q.mayMatch(data) }
+	end, err := journal.ReadSkipping(s.path, s.size, add, skip)
 	if err == nil && end < s.size {
 		return nil, fmt.Errorf("%s is truncated; restore a backup", s.path)
 	}

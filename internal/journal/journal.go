@@ -52,7 +52,7 @@ func OpenSkipping[T any](
 	if err != nil {
 		return nil, err
 	}
-	size, err := read(path, math.MaxInt64, apply, skip)
+	size, err := ReadSkipping(path, math.MaxInt64, apply, skip)
 	// LockDir cannot tell two services apart, because both name their file "journal".
 	if err != nil && size == 0 && !errors.Is(err, errChecksum) {
 		err = fmt.Errorf("%w; check that DATA_DIR is not another program's directory", err)

@@ -17,14 +17,16 @@ var (
 // Read calls visit for each record in the first maxBytes of a journal, and returns the offset after
 // the last one. It changes nothing, so the journal may be in use.
 func Read[T any](path string, maxBytes int64, visit func(T)) (end int64, err error) {
-	return read(path, maxBytes, visit, skipNone)
+	return ReadSkipping(path, maxBytes, visit, skipNone)
 }
 
 func skipNone([]byte) bool { return false }
 
-func read[T any](path string, maxBytes int64, visit func(T), skip func([]byte) bool) (int64, error) {
-	var end int64
-	err := EachLine(path, 0, maxBytes, func(line []byte) (err error) {
+// ReadSkipping is like [Read], but does not decode a record if skip returns true for its JSON.
+func ReadSkipping[T any](
+	path string, maxBytes int64, visit func(T), skip func(data []byte) bool,
+) (end int64, err error) {
+	err = EachLine(path, 0, maxBytes, func(line []byte) (err error) {
 		if data := Parse(line); data == nil {
 			err = errChecksum
 		} else if !skip(data) {
