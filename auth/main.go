@@ -185,15 +185,15 @@ func (s *service) apply(change record) {
 // old refreshes, so it skips sessions until it finds one that has not expired. It skips none after
 // that, because an expired session may have replaced a valid one if the clock was set back.
 func skipExpired(now time.Time) func(data []byte) bool {
+	// Comparing the dates as text is faster than parsing, and two days cover any time zone.
+	limit := now.AddDate(0, 0, -2).AppendFormat(nil, time.DateOnly)
 	isDone := false
 	return func(data []byte) bool {
 		if isDone || !bytes.HasPrefix(data, []byte(`{"Session":`)) {
 			return false
 		}
-		_, text, _ := bytes.Cut(data, []byte(`"Expires":"`))
-		var expires time.Time
-		err := expires.UnmarshalText(bytes.TrimSuffix(text, []byte(`"}}`)))
-		isDone = err != nil || expires.After(now)
+		before, expires, _ := bytes.CutLast(bytes.TrimSuffix(data, []byte(`"}}`)), []byte(`"`))
+		isDone = !bytes.HasSuffix(before, []byte(`"Expires":`)) || bytes.Compare(expires, limit) >= 0
 		return !isDone
 	}
 }

@@ -861,11 +861,12 @@ func TestCachingEndsWithTheSession(t *testing.T) {
 
 // The times are in any order, as if the clock had been set back.
 func TestSkippingExpiredSessionsChangesNoValidOne(t *testing.T) {
-	now := time.Now()
+	now := time.Date(2030, 1, 2, 0, 30, 0, 0, time.FixedZone("", 14*3600)) // Elsewhere, it is December.
 	anyRecord := rapid.Custom(func(t *rapid.T) record {
 		id := fmt.Sprint(rapid.IntRange(0, maxSessions+3).Draw(t, "id"))
-		expires := now.Add(time.Duration(rapid.IntRange(-9, 3).Draw(t, "hours")) * time.Hour)
-		changed := &session{User: "anna", ID: id, Expires: expires.In(time.FixedZone("", 9*3600))}
+		expires := now.Add(time.Duration(rapid.IntRange(-200, 3).Draw(t, "hours")) * time.Hour)
+		zone := time.FixedZone("", 3600*rapid.SampledFrom([]int{-12, 0, 14}).Draw(t, "zone"))
+		changed := &session{User: "anna", ID: id, Expires: expires.In(zone)}
 		if rapid.IntRange(0, 9).Draw(t, "kind") == 0 {
 			return record{Revoked: changed}
 		}
@@ -900,7 +901,7 @@ func TestStartSkipsExpiredSessions(t *testing.T) {
 		dir := t.TempDir()
 		s := open(t, dir)
 		logIn(t, s)
-		time.Sleep(idleLife)
+		time.Sleep(idleLife + 4*24*time.Hour)
 		anna := logIn(t, s)
 		s = open(t, dir)
 		if got := len(s.sessions["anna"]); got != 1 {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"runtime"
 	"slices"
@@ -413,5 +414,15 @@ func must(t rapid.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+// Package json has always ignored a mistake in a tag, so an owner's journal can have such records.
+func TestRecordWithAMalformedTagIsDecoded(t *testing.T) {
+	field := reflect.StructField{Name: "Name", Type: reflect.TypeFor[string](), Tag: `json:"name,omitEmpty"`}
+	record := reflect.New(reflect.StructOf([]reflect.StructField{field})) // go vet would reject the tag.
+	err := Decode([]byte(`{"name":"anna"}`), record.Interface())
+	if got := record.Elem().Field(0).String(); got != "anna" || err != nil {
+		t.Errorf("Decode() = %q, %v, want anna", got, err)
 	}
 }

@@ -32,8 +32,11 @@ func checksum(data []byte) (digits [8]byte) {
 
 // Parse returns the data in a line from [Line], or nil if its checksum is wrong.
 func Parse(line []byte) []byte {
-	sum, data, _ := bytes.Cut(bytes.TrimSuffix(line, []byte("\n")), []byte(" "))
-	if want := checksum(data); !bytes.Equal(sum, want[:]) {
+	if len(line) < 9 || line[8] != ' ' {
+		return nil
+	}
+	data := bytes.TrimSuffix(line[9:], []byte("\n"))
+	if checksum(data) != [8]byte(line) {
 		return nil
 	}
 	return data

@@ -45,9 +45,18 @@ func ReadSkipping[T any](
 // would reject some of them.
 var storedJSON = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.RejectUnknownMembers(true))
 
+// onePass omits a first pass over the JSON, which takes a sixth of the time. It also changes the
+// errors, and rejects a type with a malformed tag, which may have been stored.
+var onePass = json.JoinOptions(storedJSON, jsonv1.ReportErrorsWithLegacySemantics(false))
+
 // Decode decodes a record. It fails for an unknown field, so an older program stops at newer data
 // instead of misreading it.
-func Decode(data []byte, record any) error { return json.Unmarshal(data, record, storedJSON) }
+func Decode(data []byte, record any) error {
+	if err := json.Unmarshal(data, record, onePass); err == nil {
+		return nil
+	}
+	return json.Unmarshal(data, record, storedJSON)
+}
 
 func decodeAndApply[T any](data []byte, apply func(T)) (err error) {
 	var record T
