@@ -20,6 +20,7 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -121,32 +122,27 @@ func parseTimeText(text string) (time.Time, error) {
 }
 
 // fieldsOf flattens valid JSON. It reads tokens, because a map would lose a repeated name.
-func fieldsOf(line []byte) (fields []field) {
-	decoder := json.NewDecoder(bytes.NewReader(line))
-	decoder.UseNumber()
+func fieldsOf(line []byte) []field {
+	fields := make([]field, 0, 12)
+	decoder := jsontext.NewDecoder(bytes.NewBuffer(line),
+		jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	var readValue func(name string)
 	readValue = func(name string) {
 		name = name[:min(len(name), maxNameBytes+1)] // enough for checkLine to reject it
-		token, _ := decoder.Token()
-		if text, isText := token.(string); isText {
-			fields = append(fields, field{name, text, false})
-			return
-		}
-		switch token {
-		case json.Delim('{'):
-			for decoder.More() {
-				key, _ := decoder.Token()
-				readValue(strings.TrimPrefix(name+"."+key.(string), "."))
+		switch token, _ := decoder.ReadToken(); token.Kind() {
+		case '{':
+			for decoder.PeekKind() == '"' {
+				key, _ := decoder.ReadToken()
+				readValue(strings.TrimPrefix(name+"."+key.String(), "."))
 			}
-			decoder.Token()
-		case json.Delim('['):
-			for decoder.More() {
+			decoder.ReadToken()
+		case '[':
+			for decoder.PeekKind() != ']' {
 				readValue(name)
 			}
-			decoder.Token()
+			decoder.ReadToken()
 		default:
-			_, isNumber := token.(json.Number)
-			fields = append(fields, field{name, fmt.Sprint(cmp.Or(token, "null")), isNumber})
+			fields = append(fields, field{name, token.String(), token.Kind() == '0'})
 		}
 	}
 	readValue("")
@@ -206,7 +202,9 @@ func searchable(value string) string {
 
 func isHangul(r rune) bool { return '가' <= r && r <= '힣' }
 
-func isSeparator(r rune) bool { return r != '_' && !unicode.In(r, unicode.L, unicode.N, unicode.M) }
+func isSeparator(r rune) bool {
+	return r != '_' && !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r)
+}
 
 // containsWords reports whether text contains part at word boundaries. Korean appends particles to
 // a word, so a part may also end at any Hangul syllable: 결제 (payment) matches 결제가.
