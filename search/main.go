@@ -148,13 +148,13 @@ func normalize(text string) string {
 	return serve.ComposeHangul(strings.Map(toASCII, text))
 }
 
-// Adjacent characters of the same class form a word.
+// A class is a kind of character. Adjacent characters of the same class form a word.
 type class int
 
 const (
 	separator class = iota
 	syllable        // of Korean, or of Chinese or Japanese, which also join words without spaces
-	number          // It splits 270mm, because people search for 270 too.
+	number          // of two or more digits, as in 270mm, because people search for 270 too.
 	letter          // or a single digit, because 6s is not 6
 )
 
@@ -275,14 +275,18 @@ var (
 	digits = regexp.MustCompile(`\d+`)
 )
 
+// countWords counts 270mm once.
+func countWords(q string) int {
+	return len(strings.Fields(searchable(digits.ReplaceAllString(normalize(q), "0"))))
+}
+
 // noWord is a phrase that no searchable text contains.
 const noWord = "<>"
 
 // parseQuery returns the searchable phrases that a listing must all contain. Most phrases are one
-// word, but "t-shirt" and "270mm" are two that must be adjacent. The limit counts 270mm once.
+// word, but "t-shirt" and "270mm" are two that must be adjacent.
 func parseQuery(q string) ([]string, error) {
-	if len(q) > maxQueryBytes ||
-		len(strings.Fields(searchable(digits.ReplaceAllString(normalize(q), "0")))) > maxQueryWords {
+	if len(q) > maxQueryBytes || countWords(q) > maxQueryWords {
 		return nil, fmt.Errorf("the limit is %d bytes and %d words", maxQueryBytes, maxQueryWords)
 	}
 	var phrases []string
@@ -313,7 +317,8 @@ type listing struct {
 	serial int    // higher for a later write
 }
 
-// eachKey calls visit for a listing's keys, which can repeat. Each term is one too, for its count.
+// eachKey calls visit for a listing's keys, which can repeat. They include each entire word, because
+// BM25 needs the number of listings that have it.
 func (l *listing) eachKey(visit func(hash)) {
 	visit(hashOf(everyListing))
 	visit(hashOf("@" + l.Seller))
@@ -380,9 +385,10 @@ func (x *index) apply(c change) {
 // Finishing one region before the next keeps its index in the CPU's cache.
 func (x *index) linkAll() {
 	x.regions = map[string]postings{}
-	for _, l := range slices.SortedFunc(maps.Values(x.listings), func(a, b *listing) int {
+	sorted := slices.SortedFunc(maps.Values(x.listings), func(a, b *listing) int {
 		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.serial, b.serial))
-	}) {
+	})
+	for _, l := range sorted {
 		x.link(l)
 	}
 }
@@ -477,7 +483,8 @@ func (x *index) prepare(q query) scan {
 	x.scans.Add(1)
 	total := float64(len(x.listings))
 	s := scan{query: q, averageLength: float64(x.totalLength) / total}
-	eachTerm(strings.Join(q.phrases, " "), false, func(term string) { s.terms = append(s.terms, term) })
+	text := strings.Join(q.phrases, " ")
+	eachTerm(text, false, func(term string) { s.terms = append(s.terms, term) })
 	slices.Sort(s.terms)
 	s.terms = slices.Compact(s.terms)
 	var keys []hash

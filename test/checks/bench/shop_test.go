@@ -70,10 +70,12 @@ type system struct {
 	refreshed [maxShopUsers]time.Time
 }
 
+// startSystem copies the programs too, because two systems would otherwise share their memory.
 func startSystem(b *testing.B, programs string, users userData, options ...string) *system {
-	dir := b.TempDir()
-	must(0, os.CopyFS(dir, os.DirFS(users.dir)))
-	return &system{server: startGateway(b, programs, dir, options...), userData: users}
+	dataDir, ownPrograms := b.TempDir(), b.TempDir()
+	must(0, os.CopyFS(dataDir, os.DirFS(users.dir)))
+	must(0, os.CopyFS(ownPrograms, os.DirFS(programs)))
+	return &system{server: startGateway(b, ownPrograms, dataDir, options...), userData: users}
 }
 
 // token returns a user's Authorization header, which is valid for at least two more minutes.
