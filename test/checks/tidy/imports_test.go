@@ -19,7 +19,7 @@ func allowedImports(f file) (dirs, libraries []string) {
 	case "maelstrom":
 	case "internal/gateway":
 		dirs = append(shared, "internal/backup")
-	case "shop":
+	case "shop", "docs/_examples": // An owner copies the example into shop.
 		dirs = append(shared, "internal/gateway")
 	case ".":
 		dirs = append(shared, "internal/backup", "internal/gateway", "shop")
