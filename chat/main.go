@@ -561,11 +561,11 @@ func (a api) getRoom(w http.ResponseWriter, r *http.Request, user string) error 
 
 // findRooms returns a user's rooms. With a key, it returns only the room that they have created with
 // that Idempotency-Key. The caller holds mu.
-func (n *node) findRooms(user, key string) []*room {
-	if key == "" {
+func (n *node) findRooms(user string, keys []string) []*room {
+	if len(keys) == 0 {
 		return n.roomsOf[user]
 	}
-	position, found := n.requests[requestID{user, key}]
+	position, found := n.requests[requestID{user, keys[0]}]
 	if !found || n.events[position].Room == nil {
 		return nil
 	}
@@ -580,7 +580,7 @@ func (a api) listRooms(w http.ResponseWriter, r *http.Request, user string) erro
 	}
 	var rooms []listedRoom
 	a.mu.Lock()
-	for _, room := range a.findRooms(user, r.FormValue("key")) {
+	for _, room := range a.findRooms(user, r.URL.Query()["key"]) {
 		listed := a.withLast(*room)
 		listed.isUnanswered = room.Owner != user && !a.hasWritten[membership{room.ID, user}]
 		rooms = append(rooms, listed)

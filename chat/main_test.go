@@ -191,7 +191,7 @@ func TestRoomIsFoundByItsKey(t *testing.T) {
 	for _, test := range []struct{ user, key, want string }{
 		{"minji", "room:a", "a"},
 		{"minji", "room:b", "b"},
-		{"minji", "", "b a"},
+		{"minji", "", ""}, // A client with an unset key must not take another room.
 		{"minji", "room:c", ""},
 		{"minji", "message:a", ""},
 		{"junho", "room:a", ""}, // Each user has their own keys.

@@ -12,7 +12,7 @@
 // open, and steps 2 to 4 are repeated every few seconds, and before anyone else gets the listing.
 // K makes that safe. Users cannot interfere, because they never see K, and cannot write to search.
 //
-// Start reading at sell, lockListing and finishSale, and add your own routes to userRoutes.
+// Start reading at sell and lockListing, and add your own routes to userRoutes.
 package shop
 
 import (
@@ -291,7 +291,7 @@ func (s *shop) sell(ctx context.Context, buyer string, seen purchaseOrder) error
 	if err := s.store(opened, saleOpen); err != nil {
 		return err
 	}
-	err = s.finishSale(ctx, id)
+	err = s.finishLockedSale(ctx, id)
 	if last := s.sales.last(id); last.State == saleCanceled {
 		return last.Rejection
 	}
@@ -318,16 +318,16 @@ func (s *shop) lockListing(ctx context.Context, id string) (unlock func(), err e
 	if err != nil {
 		return nil, fmt.Errorf("%w; the listing is locked: %w", gateway.ErrServiceDown, err)
 	}
-	if err := s.finishSale(ctx, id); err != nil {
+	if err := s.finishLockedSale(ctx, id); err != nil {
 		unlock()
 		return nil, err
 	}
 	return unlock, nil
 }
 
-// finishSale completes or cancels a listing's open sale, if it has one. After an error, the sale is
-// still open. The caller holds the listing's lock.
-func (s *shop) finishSale(ctx context.Context, id string) error {
+// finishLockedSale completes or cancels a listing's open sale, if it has one. After an error, the
+// sale is still open. The caller holds the listing's lock.
+func (s *shop) finishLockedSale(ctx context.Context, id string) error {
 	open := s.sales.last(id)
 	if open.State != saleOpen {
 		return nil
@@ -353,19 +353,18 @@ func (s *shop) finishSale(ctx context.Context, id string) error {
 
 // retrySales continues each sale that a failure has interrupted. It stops at a service that is down,
 // because a timeout for each sale would delay a shutdown.
-func (s *shop) retrySales(ctx context.Context) (failures error) {
+func (s *shop) retrySales() {
 	for _, id := range s.sales.listOpen() {
-		unlock, err := s.lockListing(ctx, id)
+		unlock, err := s.lockListing(context.Background(), id)
 		if err == nil {
 			unlock()
 			continue
 		}
-		failures = errors.Join(failures, fmt.Errorf("%s: %w", id, err))
+		s.log.Error("a sale is still open", "listing", id, "error", err)
 		if errors.Is(err, gateway.ErrServiceDown) {
-			break
+			return
 		}
 	}
-	return failures
 }
 
 // transfer moves money between two users' wallets. It acts as the payer, because each user has
@@ -438,8 +437,8 @@ func newShop(g *gateway.Gateway) *shop {
 		sales: sales{byListing: map[string]sale{}, receipts: map[string][]receipt{}}}
 }
 
-// Add loads the sales, finishes the open ones, and adds the routes and the page to the gateway's
-// mux. The services must be running.
+// Add loads the sales, and adds the routes and the page to the gateway's mux. The services must be
+// running.
 func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 	s, ctx := newShop(g), context.Background()
 	cash, err := s.openCash(ctx, isDemo)
@@ -451,10 +450,7 @@ func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 	if err != nil {
 		return err
 	}
-	if err := s.retrySales(ctx); err != nil {
-		s.log.Error("a sale is still open", "error", err)
-	}
-	g.Repeat(func() { s.retrySales(ctx) }) // The log has each sale's first failure already.
+	g.Repeat(s.retrySales)
 	s.log.Info("the shop is open", "cash_account", cash)
 
 	// Add routes that need no login here, such as a front end's files.

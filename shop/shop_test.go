@@ -513,9 +513,9 @@ func TestOnlyFinalRejectionCancelsSale(t *testing.T) {
 			serve.WriteJSON(w, rejection.Status, rejection)
 		})
 		must(t, s.store(sale{Listing: "anna:1", Seller: "anna", Buyer: "bo", Price: 1000}, saleOpen))
-		err := s.finishSale(t.Context(), "anna:1")
+		err := s.finishLockedSale(t.Context(), "anna:1")
 		if got := s.sales.last("anna:1").State; got != want || (err != nil) != (want == saleOpen) {
-			t.Errorf("after %v, finishSale = %v, and the sale is %s, want %s", rejection, err, got, want)
+			t.Errorf("after %v, finishLockedSale = %v, and the sale is %s, want %s", rejection, err, got, want)
 		}
 	}
 }
@@ -534,9 +534,9 @@ func TestOpenSaleKeepsItsTransfers(t *testing.T) {
 	})
 	transfers := []transfer{{"bo", "Old", 1000, "K1"}, {"Old", "anna", 700, "K2"}}
 	must(t, s.store(sale{Listing: "anna:1", Price: 1000, Transfers: transfers}, saleOpen))
-	wantError(t, s.finishSale(t.Context(), "anna:1"), "insufficient-funds")
+	wantError(t, s.finishLockedSale(t.Context(), "anna:1"), "insufficient-funds")
 	isRejecting, sent = false, nil
-	must(t, s.finishSale(t.Context(), "anna:1"))
+	must(t, s.finishLockedSale(t.Context(), "anna:1"))
 	want := []string{"K1 acct_Old:KRW", "K2 acct_anna:KRW", " "} // The last request deletes the listing.
 	if !slices.Equal(sent, want) || s.sales.last("anna:1").State != saleSold {
 		t.Errorf("the shop sent %q for %+v, want %q and a sold listing", sent, s.sales.last("anna:1"), want)

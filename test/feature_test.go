@@ -185,7 +185,7 @@ func TestShopFeatureSurvivesMistakes(t *testing.T) {
 
 	// The favorites are removed, and a feature with another journal is added.
 	source := m.read("shop/shop.go")
-	const retry = "\tif err := s.retrySales(ctx)"
+	const retry = "\tg.Repeat(s.retrySales)"
 	m.edit("shop/shop.go", sourceEdit{`"favorites"`, `"likes"`})
 	keepOpen := pageBlocks(t, "add-a-feature.md", "Remove a feature", "go")
 	m.edit("shop/shop.go", sourceEdit{retry, keepOpen + retry})

@@ -272,6 +272,7 @@ func TestShopFeeInManual(t *testing.T) {
 	m := newOwnedModule(t)
 	m.addFee()
 	m.run("go test -run='TestSystem/(sales|failures|recovery|demo$)' ./shop", 0, "ok")
+	m.run("go test -skip=TestSystem ./shop", 0, "ok")
 }
 
 // sellBike lets the administrator buy a new listing of anna for 1,000, with a new deposit.

@@ -220,7 +220,7 @@ func (s *shop) getPins(w http.ResponseWriter, _ *http.Request, _ string) error {
 	return serve.WriteJSON(w, 200, map[string]any{"items": items})
 }
 
-// loadPins reads the journal, and finishes the open pins, now and after any later failure.
+// loadPins reads the journal. The gateway finishes the open pins once all features are loaded.
 func (s *shop) loadPins(ctx context.Context) (err error) {
 	s.pins.byID = map[pinID]pin{}
 	s.pins.open = map[pinID]pin{}
@@ -229,7 +229,6 @@ func (s *shop) loadPins(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s.retryPins(ctx)
 	s.gateway.Repeat(func() { s.retryPins(ctx) })
 	return nil
 }

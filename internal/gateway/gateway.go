@@ -151,6 +151,7 @@ func (g *Gateway) Run(
 		if err := addRoutes(mux); err != nil {
 			return err
 		}
+		g.runTasks()
 		if g.backup == nil {
 			return g.serve(listener, mux)
 		}
@@ -175,7 +176,7 @@ func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 	serving, stopAudit := context.WithCancel(context.Background())
 	defer stopAudit()
 	background.Go(func() { g.followAudit(serving) })
-	background.Go(g.runTasks)
+	background.Go(g.repeatTasks)
 
 	fmt.Fprintf(os.Stderr, "Open %s/\n", serve.URL(listener))
 	g.stop(serve.Until(g.running, g.Log, g.Journals, server, listener))
@@ -185,19 +186,23 @@ func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 	return context.Cause(g.running)
 }
 
-// Repeat makes the gateway call task every five seconds until it stops, for example to finish work
-// that a failure has interrupted. Call Repeat only while you add the routes.
+// Repeat makes the gateway call task before the first request, and then every five seconds, for
+// example to finish work that a failure has interrupted. Call Repeat only while you add the routes.
 func (g *Gateway) Repeat(task func()) { g.tasks = append(g.tasks, task) }
 
 func (g *Gateway) runTasks() {
+	for _, task := range g.tasks {
+		task()
+	}
+}
+
+func (g *Gateway) repeatTasks() {
 	for {
 		select {
 		case <-time.After(repeatInterval):
+			g.runTasks()
 		case <-g.running.Done():
 			return
-		}
-		for _, task := range g.tasks {
-			task()
 		}
 	}
 }
