@@ -45,8 +45,8 @@ func ReadSkipping[T any](
 // would reject some of them.
 var storedJSON = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.RejectUnknownMembers(true))
 
-// onePass omits a first pass over the JSON, which takes a sixth of the time. It also changes the
-// errors, and rejects a type with a malformed tag, which may have been stored.
+// onePass is faster, because it does not validate the JSON before it decodes it. But it rejects a
+// type with a malformed tag, which may have been stored, so storedJSON decides after an error.
 var onePass = json.JoinOptions(storedJSON, jsonv1.ReportErrorsWithLegacySemantics(false))
 
 // Decode decodes a record. It fails for an unknown field, so an older program stops at newer data
