@@ -25,6 +25,10 @@ var errPath = serve.Errorf(400, "path-invalid", "the path has an ambiguous part,
 // one into a path other than the one that the gateway has checked.
 var ambiguousPath = regexp.MustCompile(`(?i)%2f|%5c|%25[0-9a-f]{2}|/(\.|%2e){1,2}(/|;|$)`)
 
+func isAmbiguous(path string) bool {
+	return strings.ContainsAny(path, "%.") && ambiguousPath.MatchString(path) // The pattern is slow.
+}
+
 // setUpClient sets the client for the services, and its transport.
 func (g *Gateway) setUpClient() {
 	g.transport = &http.Transport{
@@ -56,7 +60,7 @@ func (g *Gateway) Call(
 	}
 	target := "http://" + service + path
 	request, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
-	if err != nil || ambiguousPath.MatchString(request.URL.EscapedPath()) {
+	if err != nil || isAmbiguous(request.URL.EscapedPath()) {
 		return nil, errors.Join(errPath, err)
 	}
 	maps.Copy(request.Header, header)

@@ -33,7 +33,7 @@ var unprintable = regexp.MustCompile(`[^ -~]`)
 // Even if the client leaves, Forward waits for the response to start. Otherwise a client could
 // escape its limits, and queue any amount of work in a service.
 func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user string) error {
-	if ambiguousPath.MatchString(r.URL.EscapedPath()) {
+	if isAmbiguous(r.URL.EscapedPath()) {
 		return errPath
 	}
 	if r.Method == "CONNECT" || unprintable.MatchString(r.Header.Get("Upgrade")) {

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
+	"sync"
 )
 
 // MaxPageBytes limits the JSON of a page's items, so that a user's long texts cannot make each of
@@ -21,7 +21,7 @@ type Page struct {
 // NewPage returns the first items, up to limit and [MaxPageBytes], but at least one. If any are
 // left, it calls cursorAfter with the page's last item. So pass one more than limit if there is one.
 func NewPage[T any](items []T, limit int, cursorAfter func(T) string) (Page, error) {
-	var page Page
+	page := Page{Items: make([][]byte, 0, min(limit, len(items)))}
 	size := 0
 	for i := range min(limit, len(items)) {
 		data, err := json.Marshal(&items[i])
@@ -40,13 +40,26 @@ func NewPage[T any](items []T, limit int, cursorAfter func(T) string) (Page, err
 	return page, nil
 }
 
+// pageBuffers saves garbage, because reading a page is the most common request.
+var pageBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
 // WritePage responds with a page. [WriteJSON] would parse each item again, at twice the cost.
 func WritePage(w http.ResponseWriter, page Page) error {
-	end := []byte("]}")
+	body := pageBuffers.Get().(*bytes.Buffer)
+	defer pageBuffers.Put(body)
+	body.Reset()
+	body.WriteString(`{"items":[`)
+	for i, item := range page.Items {
+		if i > 0 {
+			body.WriteByte(',')
+		}
+		body.Write(item)
+	}
+	body.WriteByte(']')
 	if page.Next != "" {
 		next, _ := json.Marshal(page.Next) // A string cannot fail.
-		end = fmt.Appendf(nil, `],"next":%s}`, next)
+		fmt.Fprintf(body, `,"next":%s`, next)
 	}
-	items := bytes.Join(page.Items, []byte(","))
-	return writeEncoded(w, 200, slices.Concat([]byte(`{"items":[`), items, end))
+	body.WriteByte('}')
+	return writeEncoded(w, 200, body.Bytes())
 }
