@@ -65,6 +65,7 @@ const (
 	maxPageSize     = 100
 	minQuotaBytes   = 512       // for each listing, because even a short one needs memory
 	maxScanBytes    = 64 << 10  // to score one hit, for all terms together
+	maxUserScans    = 2         // that run concurrently for one user
 	maxPrice        = 1<<53 - 1 // JavaScript rounds larger integers
 )
 
@@ -648,11 +649,11 @@ func (q query) parseCursor(text string, version int) (*hit, error) {
 }
 
 // find returns the hits after a cursor, and the index's version. A user's searches take turns, so
-// that slow ones occupy only one core.
+// that their slow ones cannot crowd out everyone else's.
 func (s *service) find(
 	ctx context.Context, user string, q query, cursorText string, limit int,
 ) (hits []hit, version int, err error) {
-	release, err := s.turns.Acquire(ctx, user, 1)
+	release, err := s.turns.Acquire(ctx, user, maxUserScans)
 	if err != nil {
 		return nil, 0, serve.Errorf(499, "client-gone", "the client has closed the connection")
 	}

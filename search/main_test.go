@@ -694,9 +694,11 @@ func TestScoreOfLongQueryIsBounded(t *testing.T) {
 
 func TestOnlyTheSameUserWaitsForASearch(t *testing.T) {
 	s := &service{index: emptyIndex()}
-	release, err := s.turns.Acquire(t.Context(), "eve", 1)
-	must(t, err)
-	defer release()
+	for range maxUserScans {
+		release, err := s.turns.Acquire(t.Context(), "eve", maxUserScans)
+		must(t, err)
+		defer release()
+	}
 	ctx, leave := context.WithCancel(t.Context())
 	leave()
 	r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/search", nil)
