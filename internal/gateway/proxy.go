@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log"
 	"log/slog"
 	"math"
 	"net/http"
@@ -58,7 +59,6 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 	// The extra second lets a stalled body fail first, because that is not the service's fault.
 	silence := time.AfterFunc(maxSilence+time.Second, func() { cancel(os.ErrDeadlineExceeded) })
 	defer silence.Stop()
-	log := g.Log.With("request_id", serve.RequestID(ctx))
 	var failure error
 	proxy := &httputil.ReverseProxy{
 		// With Director instead of Rewrite, a client could remove the user by sending
@@ -84,7 +84,7 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
 			failure = errors.Join(err, ErrServiceDown) // A problem in err takes precedence.
 		},
-		ErrorLog:   slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+		ErrorLog:   log.New(proxyLog{g.Log, serve.RequestID(ctx)}, "", 0),
 		Transport:  g.Client.Transport,
 		BufferPool: g.buffers,
 	}
@@ -123,6 +123,17 @@ func (g *Gateway) rewrite(request *httputil.ProxyRequest, service, user string) 
 	if !isWrite(in.Method) {
 		out.Body, out.ContentLength = nil, 0
 	}
+}
+
+// A proxyLog gets ReverseProxy's rare warnings. Logger.With would cost time for every request.
+type proxyLog struct {
+	log       *slog.Logger
+	requestID string
+}
+
+func (l proxyLog) Write(line []byte) (int, error) {
+	l.log.Warn(strings.TrimSpace(string(line)), "request_id", l.requestID)
+	return len(line), nil
 }
 
 // A timedBody runs a timer only while it waits for the service, so a slow client does not count.

@@ -114,9 +114,11 @@ func (l *logLine) write(log *slog.Logger, r *http.Request, start time.Time) {
 	if !log.Enabled(r.Context(), level) {
 		return
 	}
-	log.Log(r.Context(), level, "request", "request_id", l.id,
+	record := slog.NewRecord(time.Now(), level, "request", 0) // Logger.Log would look up its caller.
+	record.Add("request_id", l.id,
 		"method", fmt.Sprintf("%.20s", r.Method), "path", fmt.Sprintf("%.200s", r.URL.Path),
 		"status", status, "seconds", time.Since(start).Seconds(), "error", cause)
+	log.Handler().Handle(r.Context(), record)
 }
 
 // A Recorder notices when a response starts, with a status, a write, a flush or a hijack. It
