@@ -25,6 +25,7 @@ const (
 type harness struct {
 	options
 
+	out     io.Writer // for the user
 	log     *os.File
 	running sync.WaitGroup // the processes, and injectFaults, which starts more
 
@@ -66,9 +67,10 @@ type harness struct {
 	latencies     []time.Duration // how long each broadcast value took to reach every node
 }
 
-func newHarness(ctx context.Context, o options) *harness {
+func newHarness(ctx context.Context, o options, out io.Writer) *harness {
 	h := &harness{
 		options:   o,
+		out:       out,
 		processes: map[string]*process{},
 		stores:    map[string]*store{"lin-kv": newStore(0), "seq-kv": newStore(maxSeqKVLag)},
 		replies:   map[string]body{},

@@ -118,6 +118,7 @@ func (k *kafka) consume(client int, node string, logs ...*kafkaLog) {
 	}
 	if len(polled) > 0 {
 		k.call(client, node, object{"type": "commit_offsets", "offsets": polled})
+		k.operations-- // In Maelstrom, a poll and its commit are one operation.
 	}
 }
 

@@ -38,7 +38,8 @@ import (
 
 var usage = `The command "check [` + strings.Join(checkedServices(), "|") +
 	`]" builds the nodes of all these services, or of one, and tests them.
-The command "test OPTIONS [-- NODE ARGUMENTS]" tests any node, and "test -h" lists the options.`
+The command "test OPTIONS [-- NODE ARGUMENTS]" tests any node, and "test -h" lists the options.
+The command "serve" prints where the results of the last run are.`
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout)) }
 
@@ -57,6 +58,8 @@ func run(args []string, out io.Writer) int {
 		err = usageError("the table checks in check.go has no row for %q", args[1])
 	case len(args) > 0 && args[0] == "test":
 		err = test(ctx, args[1:], out)
+	case len(args) > 0 && args[0] == "serve": // Maelstrom's starts a web server for the results.
+		fmt.Fprintln(out, serveHint)
 	case len(args) == 0:
 		err = usageError("the command is missing")
 	case slices.Contains(args, "-h") || slices.Contains(args, "--help"):
@@ -76,10 +79,15 @@ func run(args []string, out io.Writer) int {
 		return exitFailed
 	}
 	if f.isUnsupported && !slices.Contains(args, "bank") { // The other bank also needs holds.
-		fmt.Fprintf(out, fullHarnessHint, shellQuote(args))
+		fmt.Fprintf(out, fullHarnessHint, shellQuote(fixDashes(args)))
 	}
 	return f.exitCode
 }
+
+const serveHint = `You need no server. The results of the last run are files in store/latest:
+  store/latest/messages.svg   a diagram, which you can open in a browser
+  store/latest/messages.log   all messages and faults
+  store/latest/node-logs      each node's stderr`
 
 const fullHarnessHint = `If that is not a typo, use the full harness. Run this in the root of dongne's repository:
 go -C full build -o ../bin/full-maelstrom ./maelstrom && bin/full-maelstrom %s
@@ -104,13 +112,13 @@ func test(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	h := newHarness(ctx, o)
+	h := newHarness(ctx, o, out)
 	latest := filepath.Join(h.dir, "latest-"+h.workloadName)
 	h.dir, err = filepath.Abs(fmt.Sprint(latest, "-", rand.Uint32())) // Runs may overlap.
 	if err != nil {
 		return fmt.Errorf("--store: %w", err)
 	}
-	if err := os.MkdirAll(h.dir, 0o755); err != nil {
+	if err := os.MkdirAll(h.dir+"/node-logs", 0o755); err != nil {
 		return fmt.Errorf("--store: %w", err)
 	}
 	h.log, err = os.Create(h.dir + "/messages.log")
@@ -140,6 +148,9 @@ func test(ctx context.Context, args []string, out io.Writer) error {
 	if err := os.Rename(h.dir, latest); err == nil {
 		h.dir = latest
 	}
+	link := filepath.Join(o.dir, "latest")
+	os.Remove(link)
+	os.Symlink(filepath.Base(h.dir), link)
 
 	if f, ok := verdict.(*failure); ok {
 		f.explain(h.dir)

@@ -113,7 +113,7 @@ func (f *failure) explain(dir string) {
 	patterns := append([]pattern{anyLine.with("FAULT")}, f.patterns...)
 	f.text += excerpt(dir+"/messages.log", 3, patterns...)
 	if f.node != "" {
-		f.text += excerpt(dir+"/"+f.node+".log", 15, anyLine, goCrash)
+		f.text += excerpt(dir+"/node-logs/"+f.node+".log", 15, anyLine, goCrash)
 	}
 }
 
@@ -125,19 +125,19 @@ const (
 	goCrash pattern = `^(panic|fatal error):`
 
 	// These can replace an address in a call of messages.
-	anyNode   = `n\d+`
+	anyNode   = `[^c\W]\w*`
 	anyClient = `c\d+`
 	anyone    = `\S+`
 )
 
 // messages selects the messages from one address to another.
 func messages(src, dest string) pattern {
-	return pattern(`^\S+ ` + src + ` -> ` + dest + `\b`)
+	return pattern(`^\S+ ` + src + ` -> ` + dest + ` `)
 }
 
 // with selects the lines in which a word or a value follows. The value 12 does not match 123.
 func (p pattern) with(value any) pattern {
-	return p + pattern(`.*?\W`+regexp.QuoteMeta(fmt.Sprint(value))+`(\W|$)`)
+	return p + pattern(`(.*?\W)??`+regexp.QuoteMeta(fmt.Sprint(value))+`(\W|$)`)
 }
 
 func (p pattern) or(other pattern) pattern { return "(" + p + "|" + other + ")" }

@@ -218,7 +218,7 @@ func TestLatencyIsRealTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, _ := newTestHarness(t, "-w broadcast --latency 100")
 		start := time.Now()
-		h.inTurn(func() { h.transmit(message{"n0", "n1", body{}}) })
+		h.inTurn(func() { h.transmit(message{Src: "n0", Dest: "n1", Body: body{}}) })
 		<-h.processes["n1"].inbox
 		if got := time.Since(start); got != 100*time.Millisecond {
 			t.Errorf("the message took %v, want 100ms", got)
