@@ -36,6 +36,15 @@ func (t transfer) String() string {
 	return fmt.Sprintf("%s (%d from account %d, %s)", t.id, t.amount, t.from, t.outcome)
 }
 
+// traceTransfers adds the transfers' requests, and their writes that succeeded or had a fault.
+func (f *failure) traceTransfers(transfers ...transfer) *failure {
+	writes := anyLine.matching(" (cas_ok|write_ok|LOST) ")
+	for _, t := range transfers {
+		f.show(messages(anyone, anyNode).with(t.id), writes.with(t.id))
+	}
+	return f
+}
+
 // send returns the transfer with the outcome that a random node reports.
 func (b *bank) send(client int, t transfer) transfer {
 	from, to := strconv.Itoa(t.from), strconv.Itoa(t.to)
@@ -68,7 +77,7 @@ func (b *bank) step(client int, node string) {
 	again := b.send(client, first)
 	if again != first {
 		f := invalid("A repeated request must keep its outcome, but %v was now %s.", first, again.outcome)
-		b.stop(f.traceTransfers(first))
+		b.stop(f.traceTransfers(first).blame(b.exchange))
 	}
 	b.checkRead(b.retry, client, node, first)
 }
@@ -83,19 +92,19 @@ func (b *bank) checkTransfers(client int, transfers []transfer) {
 			b.balances[t.to] += t.amount
 		}
 	}
+	replies := messages(anyNode, fmt.Sprint("c", client)).last(len(transfers))
 	for _, t := range transfers {
 		left := b.balances[t.from]
 		switch {
 		case left < 0:
 			f := invalid("A transfer must fail if the money is not there, but account %d has %d "+
 				"after %v.", t.from, left, transfers)
-			b.stop(f.traceTransfers(transfers...))
+			b.stop(f.traceTransfers(transfers...).blame(replies))
 		case t.outcome == rejected && t.amount <= left:
 			f := invalid("A transfer must succeed if the money is there, but account %d has %d "+
 				"after %v. Was one applied twice, or despite its rejection?"+noFeesHint,
 				t.from, left, transfers)
-			f.show(messages(anyNode, fmt.Sprint("c", client)).with("error"))
-			b.stop(f.traceTransfers(transfers...))
+			b.stop(f.traceTransfers(transfers...).blame(replies))
 		}
 	}
 }
@@ -114,13 +123,14 @@ func (b *bank) checkRead(send sender, client int, node string, recent ...transfe
 			f := invalid("The accounts %d and %d must always have %d together, but %s shows %v."+
 				noFeesHint, i, j, 2*openingBalance, node, got)
 			idPrefix := fmt.Sprint("t", owner)
-			b.stop(b.addStaleRead(f, node, sentIn).show(anyLine.with(idPrefix)))
+			b.stop(b.addStaleRead(f, node, sentIn).show(anyLine.with(idPrefix)).blame(b.exchange))
 		}
 		if owner == client && !slices.Equal(got, want) {
 			f := invalid("A transfer must happen exactly once, but %s shows %v instead of %v in the "+
 				"accounts %d and %d. Their latest requests were %v.", node, got, want, i, j, recent)
 			b.addStaleRead(f, node, sentIn)
-			b.stop(f.show(messages(node, anyone).with("FAULT")).traceTransfers(recent...))
+			f.show(messages(node, anyStore).with("LOST").between(b.exchange.from, 0))
+			b.stop(f.traceTransfers(recent...).blame(b.exchange))
 		}
 	}
 }

@@ -71,33 +71,35 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	id := fmt.Sprint(src, " ", msgID)
 	// A restarted node gets no request before its reply to init, so wait for that reply first.
 	kind := "init"
+	firstLine := 0
 	h.wait(func() bool { return p.ready || givesUp() })
 	if p.ready {
 		kind = fmt.Sprint(request["type"])
-		h.logf("%s -> %s %s %s", src, node, kind, encode(request))
+		h.logf("%s -> %s %v", src, node, request.toBody())
+		firstLine = h.logLines
 		h.deliver(src, p, request)
 	}
 	h.wait(func() bool { return h.replies[id] != nil || givesUp() })
 	reply := h.replies[id]
 	delete(h.replies, id)
-	h.exchange = messages(src, node).with(fmt.Sprint(`"msg_id":`, msgID)).
-		or(messages(anyNode, src).with(fmt.Sprint(`"in_reply_to":`, msgID)))
+	h.exchange = pattern{from: firstLine, to: h.logLines}.matching(fmt.Sprintf(
+		`^\S+ (%s -> \S+ .*"msg_id"|\S+ -> %[1]s .*"in_reply_to"):%d\W`, src, msgID))
 	h.finished[client]++
-	h.counts[cmp.Or(reply.kind(), "no reply")]++
+	h.replyCounts[cmp.Or(reply.kind(), "no reply")]++
 	if reply != nil {
 		h.lastReply[kind] = reply
 	}
 
 	switch {
 	case reply == nil && h.now-sent > silenceSeconds:
-		h.stop(silence(src, node, kind))
+		h.stop(h.silence(src, node, kind))
 	case reply.kind() == kind+"_ok":
 		h.checkFields(node, reply)
 		return reply, acknowledged
 	case reply != nil && reply.kind() != "error":
 		h.stop(wrongReply(node, kind, reply))
 	case h.alwaysAvailable:
-		h.stop(unavailable(src, node, request, reply))
+		h.stop(h.unavailable(src, node, request, reply))
 	case slices.Contains(definiteCodes, reply.code()):
 		return reply, rejected
 	}
@@ -122,24 +124,27 @@ func (h *harness) checkFields(node string, reply body) {
 }
 
 // unavailable returns the failure for a request that got an error or no reply.
-func unavailable(client, node string, request object, reply body) *failure {
+func (h *harness) unavailable(client, node string, request object, reply body) *failure {
 	result := fmt.Sprintf("sent no reply within %d seconds", timeoutSeconds)
 	if reply != nil {
 		result = fmt.Sprintf("replied with %.200v", reply)
 	}
 	f := invalid("With --availability total, every request must succeed, but %s %s to %s's %.200s.",
 		node, result, client, encode(request))
-	return f.show(messages(client, node), messages(node, anyone)).showStderr(node)
+	if reply == nil {
+		h.traceWait(f, node)
+	}
+	return f.blame(h.exchange).show(messages(node, anyone)).showStderr(node)
 }
 
 // silence returns the failure for a node that has not replied to a client's request.
-func silence(client, node, kind string) *failure {
-	f := unknown("%s has not replied to %s's %s for %d seconds without faults. Check that it "+
-		"handles that type, sets dest and in_reply_to, flushes stdout, and leaves no line in its "+
-		"buffer for stdin.",
+func (h *harness) silence(client, node, kind string) *failure {
+	f := unknown("%s has not replied to %s's %s for %d seconds without faults.",
 		node, client, kind, silenceSeconds)
-	f.show(messages(node, anyone), messages(client, node).or(messages(node, client)))
-	return f.showStderr(node)
+	h.traceWait(f, node)
+	f.text += " Check that the node handles that type, sets dest and in_reply_to, flushes stdout, " +
+		"and leaves no line in its buffer for stdin."
+	return f.blame(messages(client, node).last(1)).show(messages(node, anyone)).showStderr(node)
 }
 
 // hadFault reports whether a fault may have affected a request that was sent at the given time.
@@ -207,7 +212,7 @@ func (h *harness) decode(node string, reply body, field string, value any) bool 
 		goType := strings.TrimPrefix(fmt.Sprintf("%T", value), "*")
 		f := invalid("The reply must have the field %q, of the Go type %s, but %s sent %.200v.",
 			field, goType, node, reply)
-		h.stop(f.show(h.exchange, messages(node, anyone).with("FAULT")))
+		h.stop(f.show(h.exchange))
 		return false
 	}
 	return true

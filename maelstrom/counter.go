@@ -1,6 +1,9 @@
 package main
 
-import "math/rand/v2"
+import (
+	"fmt"
+	"math/rand/v2"
+)
 
 // A counter checks that every read lies between the adds that must and those that may have happened.
 type counter struct {
@@ -9,7 +12,10 @@ type counter struct {
 	acknowledged int
 	least        int             // the sum of those that were acknowledged at least --staleness ago
 	lastRead     [maxClients]int // by client
+	badAdd       failure         // explains the last acknowledged add whose cas did not succeed exactly once
 }
+
+const minDelta = 10_000 // Large deltas let a wrong sum reveal which add is at fault.
 
 func newCounter(h *harness) workload { return &counter{harness: h} }
 
@@ -17,13 +23,15 @@ func (c *counter) setup(string) {}
 
 func (c *counter) step(client int, node string) {
 	c.checkRead(c.call, client, node)
-	delta := 10_000 + rand.N(90_000) // Such deltas let a wrong sum reveal which add is at fault.
+	delta := minDelta + rand.N(9*minDelta)
 	c.most += delta
+	earlierUpdates := len(c.updates)
 	_, result := c.call(client, node, object{"type": "add", "delta": delta})
 	switch result {
 	case rejected:
 		c.most -= delta
 	case acknowledged:
+		c.watchAdd(node, delta, c.updates[earlierUpdates:])
 		c.acknowledged += delta
 		sum := c.acknowledged
 		c.after(c.stalenessSeconds, func() { c.least = max(c.least, sum) })
@@ -39,21 +47,60 @@ func (c *counter) checkRead(send sender, client int, node string) {
 	if !c.read(send, client, node, "value", &value) {
 		return
 	}
-	switch {
+	switch last := c.lastRead[client]; {
 	case value > c.most:
 		f := invalid("A read must count each add once, but %s returned %d. That is %d more than "+
 			"all adds that may have happened.", node, value, value-c.most)
-		c.stop(f.traceSum(node, value-c.most))
+		c.stop(c.traceSum(f, node, value, value-c.most))
 	case value < least:
 		f := invalid("A read must include the acknowledged adds, but %s returned %d, which is %d "+
 			"too low.", node, value, least-value)
-		c.stop(c.addStaleRead(f, node, sentIn).traceSum(node, least-value))
-	case value < c.lastRead[client]:
+		c.traceLoss(f, node, sentIn)
+		c.stop(c.traceSum(f, node, value, least-value))
+	case value < last:
 		f := invalid("A counter must not decrease, but %s returned %d and then %d to c%d.",
-			node, c.lastRead[client], value, client)
-		c.stop(c.addStaleRead(f, node, sentIn).show(messages(node, anyone)))
+			node, last, value, client)
+		c.traceLoss(f.show(messages(node, anyClient).with(last).last(1)), node, sentIn)
+		c.stop(c.traceSum(f, node, value, last-value))
 	}
 	c.lastRead[client] = value
+}
+
+// watchAdd remembers an acknowledged add if its cas has never succeeded, or more than once. That
+// breaks no rule, because the node may repair the sum later.
+func (c *counter) watchAdd(node string, delta int, updates []update) {
+	results := map[bool]int{} // by whether the cas succeeded
+	for _, u := range updates {
+		if u.increment == delta {
+			results[u.after != u.before]++
+		}
+	}
+	if len(results) > 0 && results[true] != 1 {
+		c.badAdd.text = fmt.Sprintf(" %s acknowledged the add of %d, although its cas had succeeded "+
+			"%d times.", node, delta, results[true])
+		c.badAdd.patterns = handling(node, c.exchange)
+	}
+}
+
+// traceSum adds the read that has just returned a wrong value, the write of that value, and any add
+// that was stored wrongly or whose delta is the difference.
+func (c *counter) traceSum(f *failure, node string, value, difference int) *failure {
+	f.text += c.badAdd.text
+	write := messages(anyNode, anyStore).matching(" (write|cas)_ok ").with(value).last(1)
+	f.show(c.badAdd.patterns...).show(write, anyLine.with(difference))
+	return f.show(handling(node, c.exchange)...).blame(c.exchange)
+}
+
+// traceLoss adds any write that has lowered a sum, and any stale read.
+func (c *counter) traceLoss(f *failure, node string, sentIn int) {
+	c.traceOverwrite(f, func(u update) string {
+		before, after := number(u.before), number(u.after)
+		if minDelta <= after && after < before && before <= c.most { // Other numbers are not sums.
+			return fmt.Sprintf("lowered %d to %d", before, after)
+		}
+		return ""
+	})
+	c.addStaleRead(f, node, sentIn)
 }
 
 // finish sets a trap for a node that trusts one read of seq-kv. Only the first node sees the last

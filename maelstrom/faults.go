@@ -75,10 +75,10 @@ func (h *harness) injectFaults() {
 func (h *harness) cutFromStores(node string, minSeconds float64) {
 	h.withoutStores = node
 	h.logFault("cut from the stores", "FAULT: %s cannot reach the stores", node)
-	h.counts["lost in the cut"] = 0
+	h.faultCounts["lost in the cut"] = 0
 	end := h.now + maxCutSeconds
 	h.sleep(minSeconds)
-	h.wait(func() bool { return h.counts["lost in the cut"] >= minCutLosses || h.now >= end })
+	h.wait(func() bool { return h.faultCounts["lost in the cut"] >= minCutLosses || h.now >= end })
 	h.withoutStores = ""
 	h.logFault("heal", "FAULT: %s can reach the stores again", node)
 	h.letClientsWork(0)
@@ -97,14 +97,14 @@ func (h *harness) letClientsWork(seconds float64) {
 // logFault logs and counts a fault, which excuses the silence for all requests sent until now.
 func (h *harness) logFault(fault, format string, args ...any) {
 	h.logf(format, args...)
-	h.counts[fault]++
+	h.faultCounts[fault]++
 	h.calmSince = h.now + tick.Seconds()
 }
 
 // mustLose reports whether a fault of the stores is active, and has yet to lose enough messages.
 func (h *harness) mustLose(fault string) bool {
 	active := slices.Contains(h.faults, fault) && !h.faultsOver && h.ctx.Err() == nil
-	return active && h.counts[fault] < h.maxLosses
+	return active && h.faultCounts[fault] < h.maxLosses
 }
 
 // callStore handles a node's request to a store, and may lose the request or the reply. Both look
@@ -113,14 +113,15 @@ func (h *harness) mustLose(fault string) bool {
 func (h *harness) callStore(from *process, m message) {
 	request := m.Body
 	key := canonical(request["key"])
-	title := fmt.Sprintf("%s -> %s %s %s:", from.node, m.Dest, request.kind(), key)
+	route := from.node + " -> " + m.Dest
+	call := fmt.Sprint(request.kind(), " ", key, " ", encode(request.without("type", "key")))
 	if request.kind() == "error" || strings.HasSuffix(request.kind(), "_ok") {
-		h.logf("%s ignored %s", title, encode(request)) // Replies to replies might never end.
+		h.logf("%s %s", route, call) // The store ignores it. Replies to replies might never end.
 		return
 	}
 	h.lastStoreUser = from.node
 	if from.node == h.withoutStores {
-		h.logFault("lost in the cut", "%s FAULT, cut off %s", title, encode(request))
+		h.logFault("lost in the cut", "%s LOST %s", route, call)
 		return
 	}
 	odds := 8 // While a fault is due, it hits one message in this many.
@@ -128,18 +129,26 @@ func (h *harness) callStore(from *process, m message) {
 		odds = 16 // A node that catches up or starts reads a lot, which would use up the losses.
 	}
 	if from.ready && h.mustLose("store-partition") && rand.N(odds) == 0 {
-		h.logFault("store-partition", "%s FAULT, request lost %s", title, encode(request))
+		h.logFault("store-partition", "%s LOST %s", route, call)
 		return
 	}
-	reply, changed := h.stores[m.Dest].execute(m.Src, request)
+	s := h.stores[m.Dest]
+	before := s.values[key]
+	reply, changed := s.execute(m.Src, request)
+	if request.kind() != "read" {
+		increment := number(string(request["to"])) - number(string(request["from"]))
+		u := update{from.node, m.Dest, key, before, s.values[key], increment, h.logLines + 1}
+		h.updates = append(h.updates, u)
+	}
 	if changed && h.mustLose("lost-reply") && rand.N(odds) == 0 {
-		h.logFault("lost-reply", "%s FAULT, written but reply lost %s", title, encode(request))
+		h.logFault("lost-reply", "%s %s => LOST %v", route, call, reply.toBody())
 		return
 	}
-	if _, isStale := h.stores[m.Dest].stale[access{m.Src, key}]; isStale {
-		title += " STALE"
+	call += " =>"
+	if _, isStale := s.stale[access{m.Src, key}]; isStale {
+		call += " STALE"
 	}
-	h.logf("%s %s %s", title, encode(reply), encode(request))
+	h.logf("%s %s %v", route, call, reply.toBody())
 	h.countMessage()
 	reply["in_reply_to"] = request["msg_id"]
 	h.transmit(message{Src: m.Dest, Dest: m.Src, Body: reply.toBody()})

@@ -3,8 +3,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -31,7 +33,13 @@ func (h *harness) countIdleMessages(recoveryEnd float64) {
 
 // printFigures prints the counts and the cost of a valid run, which took the given real time.
 func (h *harness) printFigures(out io.Writer, elapsed time.Duration) {
-	fmt.Fprintln(out, "VALID, with these replies and faults:", encode(h.counts))
+	delete(h.faultCounts, "heal")
+	fmt.Fprintln(out, "VALID")
+	fmt.Fprintln(out, "Requests:", formatCounts(h.replyCounts))
+	fmt.Fprintln(out, "Faults:", formatCounts(h.faultCounts))
+	for _, name := range slices.Sorted(maps.Keys(h.counts)) {
+		fmt.Fprintf(out, "%s: %d\n", name, h.counts[name])
+	}
 	c := cost{messagesPerOperation: float64(h.nodeMessages) / float64(max(h.operations, 1))}
 	fmt.Fprintf(out, "Messages per operation: %.2f\n", c.messagesPerOperation)
 	if len(h.latencies) == 0 {
@@ -50,6 +58,14 @@ func (h *harness) printFigures(out io.Writer, elapsed time.Duration) {
 	if elapsed.Seconds() > 1.15*h.now {
 		fmt.Fprintln(out, "The machine was too busy to keep the rate, so the figures may be too high.")
 	}
+}
+
+func formatCounts(counts map[string]int) string {
+	var items []string
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		items = append(items, fmt.Sprint(name, " ", counts[name]))
+	}
+	return cmp.Or(strings.Join(items, ", "), "none")
 }
 
 // grade says whether each figure is below its target.

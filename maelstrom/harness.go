@@ -17,6 +17,7 @@ import (
 const (
 	tick            = 5 * time.Millisecond
 	overtimeSeconds = 20  // how long a run may exceed its time limit before it reports its progress
+	beginningLines  = 300 // how many lines of the log the diagram of a valid run has
 	forever         = 1e9 // in seconds
 )
 
@@ -58,8 +59,15 @@ type harness struct {
 	cutOff     []string // the nodes on one side of the partition, if there is one
 	maxLosses  int      // how many messages each fault of the stores must lose
 	faultsOver bool
-	calmSince  float64        // the time just after the latest fault
-	counts     map[string]int // of the faults and replies
+	calmSince  float64 // the time just after the latest fault
+
+	replyCounts map[string]int // by the reply's type
+	faultCounts map[string]int
+	counts      map[string]int // a workload's own, which a valid run prints
+
+	logLines  int      // how many lines the message log has
+	beginning excerpt  // the first of them, for the diagram of a valid run
+	updates   []update // of both stores
 
 	operations    int // the requests of the clients' steps
 	nodeMessages  int // between nodes, and between nodes and stores
@@ -75,10 +83,14 @@ func newHarness(ctx context.Context, o options, out io.Writer) *harness {
 		stores:    map[string]*store{"lin-kv": newStore(0), "seq-kv": newStore(maxSeqKVLag)},
 		replies:   map[string]body{},
 		lastReply: map[string]body{},
-		counts:    map[string]int{},
+
+		beginning:   excerpt{},
+		replyCounts: map[string]int{},
+		faultCounts: map[string]int{},
+		counts:      map[string]int{},
 	}
 	if slices.Contains(o.faults, "partition") {
-		h.counts["lost between nodes"] = 0 // A 0 reveals a useless partition.
+		h.faultCounts["lost between nodes"] = 0 // A 0 reveals a useless partition.
 	}
 	h.changed.L = &h.mu
 	h.ctx, h.stop = context.WithCancelCause(ctx)
@@ -94,7 +106,7 @@ func (h *harness) run(entry workloadEntry) {
 		p := h.processes[node]
 		h.wait(func() bool { return p.ready || h.now > silenceSeconds })
 		if !p.ready {
-			h.stop(silence("c0", node, "init"))
+			h.stop(h.silence("c0", node, "init"))
 			return
 		}
 	}
@@ -112,7 +124,7 @@ func (h *harness) run(entry workloadEntry) {
 		h.countIdleMessages(recoveryEnd)
 	}
 
-	if h.counts[entry.proof] == 0 {
+	if h.replyCounts[entry.proof] == 0 {
 		f := unknown("The run tested nothing, because no reply had the type %q.", entry.proof)
 		kind := strings.TrimSuffix(entry.proof, "_ok")
 		if reply := h.lastReply[kind]; reply != nil {
@@ -121,7 +133,7 @@ func (h *harness) run(entry workloadEntry) {
 		}
 		h.stop(f)
 	}
-	if slices.ContainsFunc(h.faults, func(fault string) bool { return h.counts[fault] == 0 }) {
+	if slices.ContainsFunc(h.faults, func(fault string) bool { return h.faultCounts[fault] == 0 }) {
 		h.stop(unknown("A fault of the stores never happened, because the nodes hardly used them."))
 	}
 }
@@ -205,7 +217,13 @@ func (h *harness) together(n int, task func(int)) {
 
 // logf adds a line to the message log, which ends at the first failure.
 func (h *harness) logf(format string, args ...any) {
-	if h.ctx.Err() == nil {
-		fmt.Fprintf(h.log, "%.2fs %s\n", h.now, fmt.Sprintf(format, args...))
+	if h.ctx.Err() != nil {
+		return
+	}
+	line := fmt.Sprintf("%.2fs %s", h.now, fmt.Sprintf(format, args...))
+	fmt.Fprintln(h.log, line)
+	h.logLines++
+	if h.logLines <= beginningLines {
+		h.beginning[h.logLines] = shorten(line)
 	}
 }

@@ -44,10 +44,10 @@ func (e logEntry) String() string {
 	return fmt.Sprintf("%s's %s has %d at the offset %d", e.node, e.replyType, e.message, e.offset)
 }
 
-// traceEntries adds the send of each entry's message, and the reply that reported its offset.
+// traceEntries adds the send of each entry's message, and the request that reported its offset.
 func (f *failure) traceEntries(entries ...logEntry) *failure {
 	for _, e := range entries {
-		f.show(e.exchange).traceSend(e.node, e.message)
+		f.show(handling(e.node, e.exchange)...).traceSend(e.node, e.message)
 	}
 	return f
 }
@@ -164,6 +164,7 @@ func (k *kafka) addEntry(log *kafkaLog, e logEntry) {
 	switch old := log.entries[i]; {
 	case old.message != e.message:
 		f := invalid("An offset must have one message, but for the key %q, %v, and %v.", log.key, old, e)
+		k.traceOverwrite(f, erasing(old.message, e.message))
 		k.stop(f.traceEntries(old, e))
 	case old.offset != e.offset:
 		f := invalid("A message must have one offset, but for the key %q, %v, and %v.", log.key, old, e)
@@ -188,7 +189,7 @@ func (k *kafka) checkLog(log *kafkaLog) {
 			if g.from <= e.offset && e.offset < g.next.offset {
 				f := invalid("A poll must skip no message, but %s returned the offset %d of the key %q "+
 					"when %d was next, and %v.", g.next.node, g.next.offset, log.key, g.from, e)
-				k.stop(f.traceEntries(e, g.next))
+				k.stop(f.traceEntries(e, g.next).blame(g.next.exchange))
 			}
 		}
 	}
@@ -233,25 +234,28 @@ func (k *kafka) awaitMessages(node string, logs []*kafkaLog) {
 	positions := map[string]int{}
 	k.eventually(func() (f *failure, progressed bool) {
 		behind := map[string]int{}
+		var key string // of the last log that is behind
+		var missing logEntry
 		for _, log := range logs {
 			next := positions[log.key]
 			i := slices.IndexFunc(log.entries, func(e logEntry) bool { return e.offset >= next })
-			if i < 0 {
-				continue
+			if i >= 0 {
+				behind[log.key] = next
+				key, missing = log.key, log.entries[i]
 			}
-			behind[log.key] = next
-			e := log.entries[i]
-			f = invalid("Polls on every node must return every message, but %s returns none for the "+
-				"key %q from the offset %d, although %v.", node, log.key, next, e).traceEntries(e)
 		}
-		if f == nil {
+		if len(behind) == 0 {
 			return nil, false
 		}
 		polled := k.poll(k.retry, 0, node, behind)
 		for key, offset := range polled {
 			positions[key] = offset + 1
 		}
-		return f.show(k.exchange), len(polled) > 0
+		f = invalid("Polls on every node must return every message, but %s returns none for the "+
+			"key %q from the offset %d, although %v.", node, key, behind[key], missing)
+		k.traceOverwrite(f, erasing(missing.message))
+		f.traceEntries(missing).traceDelivery(node, missing.message)
+		return f.show(handling(node, k.exchange)...), len(polled) > 0
 	})
 }
 

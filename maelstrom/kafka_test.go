@@ -104,7 +104,7 @@ func (k *fakeKafka) poll(h *harness, node, key string, from int) [][2]int {
 func TestKafka(t *testing.T) {
 	const request = ` send {"key":`
 	for trait, want := range map[string][]string{
-		"correct":               {valid, `"commit_offsets_ok":`, `"list_committed_offsets_ok":`},
+		"correct":               {valid, " commit_offsets_ok ", " list_committed_offsets_ok "},
 		"leaves offsets unused": {valid},
 		"returns one message":   {valid},
 		"lags":                  {valid},

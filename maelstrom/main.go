@@ -16,7 +16,8 @@
 //
 // Start reading at harness.go, and continue with network.go, faults.go and stores.go. Each workload
 // has its own file, such as echo.go or counter.go, with its rules in methods whose names start with
-// check. The directory examples has nodes that solve the Gossip Glomers challenges.
+// check. After a failure, causes.go chooses the evidence, and diagram.go draws it. The directory
+// examples has nodes that solve the Gossip Glomers challenges.
 // The protocol is at https://github.com/jepsen-io/maelstrom/blob/main/doc/protocol.md.
 package main
 
@@ -153,9 +154,12 @@ func test(ctx context.Context, args []string, out io.Writer) error {
 	os.Symlink(filepath.Base(h.dir), link)
 
 	if f, ok := verdict.(*failure); ok {
-		f.explain(h.dir)
-	} else if verdict == nil {
+		h.explain(f)
+		return f
+	}
+	if verdict == nil {
 		h.inTurn(func() { h.printFigures(out, elapsed) })
 	}
+	fmt.Fprintln(out, h.saveDiagram("The beginning of the run", h.beginning, 0))
 	return verdict
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"maps"
 	"strconv"
 	"strings"
 )
@@ -62,7 +63,16 @@ func (b body) code() int {
 	return code
 }
 
-func (b body) String() string { return b.kind() + " " + encode(b) }
+// String returns the type, and then the other fields.
+func (b body) String() string { return b.kind() + " " + encode(b.without("type")) }
+
+func (b body) without(names ...string) body {
+	rest := maps.Clone(b)
+	for _, name := range names {
+		delete(rest, name)
+	}
+	return rest
+}
 
 func encode(value any) string {
 	data, _ := json.Marshal(value) // All values here are plain data.

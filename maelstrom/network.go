@@ -7,8 +7,8 @@ import (
 	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -30,10 +30,13 @@ func (h *harness) route(from *process, line []byte) {
 		h.callStore(from, m)
 	case h.processes[m.Dest] != nil && isCut:
 		h.logf("%s -> %s LOST %v", from.node, m.Dest, m.Body)
-		h.counts["lost between nodes"]++
+		h.faultCounts["lost between nodes"]++
 	default:
 		h.logf("%s -> %s %v", from.node, m.Dest, m.Body)
 		h.transmit(m)
+	}
+	if h.processes[m.Dest] != nil {
+		h.trackRPC(from, m, isCut)
 	}
 
 	if !from.ready && isClient(m.Dest) && string(m.Body["in_reply_to"]) == encode(initMsgID) {
@@ -82,7 +85,7 @@ func (h *harness) parseMessage(node string, line []byte) (message, error) {
 	return m, nil
 }
 
-func isClient(address string) bool { return strings.HasPrefix(address, "c") }
+var isClient = regexp.MustCompile("^" + anyClient + "$").MatchString
 
 // transmit passes a message to a node after the latency, or to a client immediately.
 func (h *harness) transmit(m message) {

@@ -23,11 +23,12 @@ const (
 
 // A process is one life of a node.
 type process struct {
-	node   string
-	inbox  chan string // lines for its stdin, so that a slow reader blocks no one
-	kill   func()
-	ready  bool // whether it has replied to init
-	exited bool
+	node    string
+	inbox   chan string // lines for its stdin, so that a slow reader blocks no one
+	kill    func()
+	ready   bool // whether it has replied to init
+	exited  bool
+	awaited rpc // its last request to another node, unless that has a reply
 }
 
 // start starts a node's process. Nothing is routed while the caller holds mu, so init is the first
@@ -37,7 +38,7 @@ func (h *harness) start(node string) {
 	p := &process{node: node, inbox: make(chan string, maxQueuedLines), kill: kill}
 	h.processes[node] = p
 	request := object{"type": "init", "msg_id": initMsgID, "node_id": node, "node_ids": h.nodes}
-	h.logf("c0 -> %s init %s", node, encode(request))
+	h.logf("c0 -> %s %v", node, request.toBody())
 	h.deliver("c0", p, request)
 	h.running.Go(func() {
 		err := h.runProcess(ctx, p)

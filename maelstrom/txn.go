@@ -31,11 +31,12 @@ type registers struct {
 }
 
 type txn struct {
-	number  int // its index in txns
-	endedAt int // the length of txns when its request ended
-	node    string
-	ops     []microOp
-	outcome outcome
+	number   int // its index in txns
+	endedAt  int // the length of txns when its request ended
+	node     string
+	ops      []microOp
+	outcome  outcome
+	exchange pattern // for its request and reply
 }
 
 // A microOp is a read or a write. A read has the value 0 unless the node has returned another one.
@@ -73,8 +74,8 @@ func lastWrite(ops []microOp, key int) int {
 
 // These counts reveal bugs that break no rule.
 const (
-	remoteReads = "reads of another node's write"
-	blindReads  = "reads that miss their transaction's write"
+	remoteReads = "Reads of another node's write"
+	blindReads  = "Reads that miss their transaction's write"
 )
 
 func newRegisters(h *harness) workload {
@@ -108,6 +109,7 @@ func (r *registers) transact(send sender, client int, node string, ops []microOp
 	}
 	reply, result := send(client, node, object{"type": "txn", "txn": t.encoded()})
 	t.outcome = result
+	t.exchange = r.exchange
 	t.endedAt = len(r.txns)
 	var returned [][]any
 	if result != acknowledged || !r.decode(node, reply, "txn", &returned) {
@@ -162,7 +164,7 @@ func (r *registers) checkReads(t *txn) {
 			f = invalid("A transaction must run in order, but %v read %d before it wrote it.", t, op.value)
 		}
 		if f != nil {
-			r.stop(f.traceSend(t.node, op.value))
+			r.stop(f.traceSend(t.node, op.value).blame(t.exchange))
 		}
 	}
 }
@@ -178,7 +180,7 @@ func (r *registers) finish() {
 			return
 		}
 	}
-	if r.counts["txn_ok"] > 0 && !r.hasRead {
+	if r.replyCounts["txn_ok"] > 0 && !r.hasRead {
 		r.stop(unknown("The run tested nothing, because no transaction read a value that another " +
 			"one had written. Do the nodes store their writes?"))
 	}
@@ -272,7 +274,7 @@ func explainCycle(cycle []dependency) *failure {
 	f := invalid("Transactions must have an order (%s), but each of these is later than another:\n%s",
 		anomaly, strings.Join(lines, "\n"))
 	for _, d := range cycle {
-		f.traceSend(d.later.node, d.value)
+		f.traceSend(d.earlier.node, d.value).show(d.later.exchange)
 	}
 	return f
 }

@@ -60,7 +60,7 @@ func (r *fakeRegisters) handle(h *harness, m message) object {
 func TestRegisters(t *testing.T) {
 	for trait, want := range map[string]struct{ uncommitted, committed string }{
 		"correct":                          {valid, valid},
-		"does not replicate":               {`another node's write":0`, valid},
+		"does not replicate":               {"another node's write: 0", valid},
 		"commits and crashes":              {valid, valid},
 		"interleaves reads":                {valid, valid},
 		"interleaves and hides its writes": {blindReads, valid},

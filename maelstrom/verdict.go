@@ -1,4 +1,4 @@
-// This file has the verdicts other than VALID, and finds their evidence in the logs.
+// This file has the verdicts other than VALID, and adds their evidence from the logs.
 
 package main
 
@@ -6,7 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"regexp"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -23,7 +23,8 @@ type failure struct {
 	text     string
 	exitCode int
 	patterns []pattern // for the lines of the message log that concern it
-	node     string    // the node whose stderr concerns it, if any
+	blamed   []pattern // for the message that has broken the rule
+	nodes    []string  // those whose stderr concerns it
 
 	isUnsupported bool // whether the command needs the full harness
 }
@@ -48,7 +49,7 @@ func unsupported(format string, args ...any) *failure {
 
 // showStderr adds the end of a node's stderr to the explanation.
 func (f *failure) showStderr(node string) *failure {
-	f.node = node
+	f.nodes = slices.Compact(append(f.nodes, node))
 	return f
 }
 
@@ -58,121 +59,53 @@ func (f *failure) show(patterns ...pattern) *failure {
 	return f
 }
 
-// traceSend adds the request that wrote a value, and a node's last messages with that value.
-func (f *failure) traceSend(node string, value int) *failure {
-	return f.show(messages(anyClient, anyNode).with(value), messages(node, anyone).with(value))
-}
-
-// traceDelivery adds a value's broadcast, and the messages that carried it to a node.
-func (f *failure) traceDelivery(node string, value int) *failure {
-	return f.show(messages(anyClient, anyNode).with(value), messages(anyone, node).with(value))
-}
-
-// traceSum adds a node's last messages, and any add whose delta is the difference.
-func (f *failure) traceSum(node string, difference int) *failure {
-	return f.show(messages(node, anyone), anyLine.with(difference))
-}
-
-// traceTransfers adds the transfers' requests, and their writes that succeeded or had a fault.
-func (f *failure) traceTransfers(transfers ...transfer) *failure {
-	writes := anyLine.with("cas_ok").or(anyLine.with("write_ok")).or(anyLine.with("FAULT"))
-	for _, t := range transfers {
-		f.show(messages(anyone, anyNode).with(t.id), writes.with(t.id))
-	}
+// blame shows the lines of a pattern, and highlights the last one in the diagram. Without it, the
+// diagram highlights its last message.
+func (f *failure) blame(p pattern) *failure {
+	f.blamed = []pattern{p}
 	return f
 }
 
-// newestState returns the number of seq-kv's newest state.
-func (h *harness) newestState() int { return len(h.stores["seq-kv"].changes) }
-
-// addStaleRead adds the probable cause of a read that lacks something, if the node still has an old
-// value from seq-kv. The read was sent in the state sentIn, so only an older state can be the cause.
-func (h *harness) addStaleRead(f *failure, node string, sentIn int) *failure {
-	key := ""
-	latest := -1
-	for read, state := range h.stores["seq-kv"].stale {
-		if read.node == node && latest < state && state < sentIn {
-			key = read.key
-			latest = state
-		}
-	}
-	if key == "" {
-		return f
-	}
-	f.text += fmt.Sprintf(" seq-kv gave %s an old value of the key %.100s, as it may do to any "+
-		"read. To get the newest one, first write a unique value to another key.", node, key)
-	return f.show(messages(node, "seq-kv").with(key).with("STALE"))
-}
-
-// explain adds the evidence from the logs in dir.
-func (f *failure) explain(dir string) {
-	if len(f.patterns) == 0 {
+// explain adds the evidence from the logs to a failure, and draws it.
+func (h *harness) explain(f *failure) {
+	path := filepath.Join(h.dir, "messages.log")
+	lines := readLines(path)
+	shown := excerpt{}
+	if f.patterns == nil && f.blamed == nil {
 		f.show(messages(anyClient, anyNode), messages(anyNode, anyClient))
 	}
-	// The faults are first, because the last pattern that matches a line decides how to shorten it.
-	patterns := append([]pattern{anyLine.with("FAULT")}, f.patterns...)
-	f.text += excerpt(dir+"/messages.log", 3, patterns...)
-	if f.node != "" {
-		f.text += excerpt(dir+"/node-logs/"+f.node+".log", 15, anyLine, goCrash)
+	last := shown.add(lines, f.patterns...)
+	failing := cmp.Or(shown.add(lines, f.blamed...), last)
+	if !strings.Contains(shown.format(path), " LOST ") { // Then any loss may be the cause.
+		shown.add(lines, messages(anyNode, anyStore).with("LOST").last(1))
 	}
+	first := slices.Min(append(shown.numbers(), len(lines)))
+	shown.add(lines, anyFault.between(0, first).last(2), anyFault.between(first, 0).last(100))
+
+	diagram := h.saveDiagram(f.text, shown, failing)
+	f.text += shown.format(path)
+	for _, node := range f.nodes {
+		stderr := excerpt{}
+		stderr.add(readLines(h.stderrPath(node)), anyLine.last(15), goCrash)
+		f.text += stderr.format(h.stderrPath(node))
+	}
+	f.text += "\n\n" + diagram
 }
 
-// A pattern is a regular expression that selects lines of a log.
-type pattern string
-
-const (
-	anyLine pattern = `^`
-	goCrash pattern = `^(panic|fatal error):`
-
-	// These can replace an address in a call of messages.
-	anyNode   = `[^c\W]\w*`
-	anyClient = `c\d+`
-	anyone    = `\S+`
-)
-
-// messages selects the messages from one address to another.
-func messages(src, dest string) pattern {
-	return pattern(`^\S+ ` + src + ` -> ` + dest + ` `)
-}
-
-// with selects the lines in which a word or a value follows. The value 12 does not match 123.
-func (p pattern) with(value any) pattern {
-	return p + pattern(`(.*?\W)??`+regexp.QuoteMeta(fmt.Sprint(value))+`(\W|$)`)
-}
-
-func (p pattern) or(other pattern) pattern { return "(" + p + "|" + other + ")" }
-
-// Maelstrom's Go library logs each message, which would push a node's own output out of view.
-var noise = regexp.MustCompile(`^$|^\S+ \S+ (Sent|Received) \{`)
-
-// excerpt returns the last few lines of a file that match each pattern, with their numbers. The
-// stores' faults have their own limit, because a node's retries would push them out of view. It
-// shortens a long line to its start and the text around the end of the match.
-func excerpt(path string, limit int, patterns ...pattern) string {
+// readLines returns the lines of a log, or its error as a line. The verdict stands without them.
+func readLines(path string) []string {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return "\n\n" + err.Error() // The verdict stands without the evidence.
+		return []string{err.Error()}
 	}
-	lines := strings.Split(string(data), "\n")
-	chosen := make([]string, len(lines))
-	for _, p := range patterns {
-		compiled := regexp.MustCompile(strings.ToValidUTF8(string(p), "."))
-		found := map[bool]int{} // by isStoreFault
-		for i, line := range slices.Backward(lines) {
-			isStoreFault := strings.Contains(line, ": FAULT, ")
-			if found[isStoreFault] == limit {
-				continue
-			}
-			match := compiled.FindStringIndex(line)
-			if match == nil || noise.MatchString(line) {
-				continue
-			}
-			if end := match[1]; end > 130 {
-				line = fmt.Sprintf("%.70s ... %s", line, strings.ToValidUTF8(line[end-20:], ""))
-			}
-			chosen[i] = fmt.Sprintf("\n%6d  %.190s", i+1, line)
-			found[isStoreFault]++
-		}
+	return strings.Split(string(data), "\n")
+}
+
+// saveDiagram writes messages.svg, and returns a line for the user with its path, or with the error.
+func (h *harness) saveDiagram(title string, lines excerpt, failing int) string {
+	path := filepath.Join(h.dir, "messages.svg")
+	if err := os.WriteFile(path, drawDiagram(title, h.nodes, lines, failing), 0o666); err != nil {
+		return "No diagram: " + err.Error()
 	}
-	return "\n\n" + path + ":" + cmp.Or(strings.Join(chosen, ""), " no matching lines")
+	return "Diagram: " + path
 }

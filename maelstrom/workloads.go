@@ -15,7 +15,7 @@ type workload interface {
 	finish()
 }
 
-// workloads has the names for -w. To add one, write it in a new file, as in the README's exercise 5.
+// workloads has the names for -w. To add one, write it in a new file, as workloads.md shows.
 var workloads = map[string]workloadEntry{
 	"bank":            {create: newBank, proof: "transfer_ok"},
 	"broadcast":       {create: newBroadcast, proof: "broadcast_ok"},

@@ -15,19 +15,18 @@ import (
 // A fakeNode stands for all nodes of a run. It returns the fields of its reply to a request.
 type fakeNode func(h *harness, m message) object
 
-// wantVerdict runs a workload in virtual time, and checks that its output contains each text.
-func wantVerdict(t *testing.T, options string, node fakeNode, texts ...string) {
-	t.Helper()
-	var output string
+// runVerdict runs a workload in virtual time, and returns its output.
+func runVerdict(t *testing.T, options string, node fakeNode) (output string) {
+	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		h, _ := newTestHarness(t, "--time-limit 2 --rate 500 --recovery 1 "+options)
-		dir := t.TempDir()
+		h.dir = dir
 		h.log, _ = os.Create(dir + "/messages.log")
 		defer h.log.Close()
 		start := time.Now()
 		simulate(t, h, 0, func(m message) object { return node(h, m) })
 		if f, failed := context.Cause(h.ctx).(*failure); failed {
-			f.explain(dir)
+			h.inTurn(func() { h.explain(f) })
 			output = f.text
 			return
 		}
@@ -35,6 +34,13 @@ func wantVerdict(t *testing.T, options string, node fakeNode, texts ...string) {
 		h.inTurn(func() { h.printFigures(&out, time.Since(start)) })
 		output = out.String()
 	})
+	return output
+}
+
+// wantVerdict checks that the output of a workload contains each text.
+func wantVerdict(t *testing.T, options string, node fakeNode, texts ...string) {
+	t.Helper()
+	output := runVerdict(t, options, node)
 	for _, text := range texts {
 		if !strings.Contains("\n"+output, text) {
 			t.Errorf("%s: the output lacks %q:\n%s", options, text, output)
@@ -42,7 +48,7 @@ func wantVerdict(t *testing.T, options string, node fakeNode, texts ...string) {
 	}
 }
 
-const valid = "\nVALID, "
+const valid = "\nVALID\n"
 
 func field[T any](m message, name string) (value T) {
 	json.Unmarshal(m.Body[name], &value)
@@ -88,7 +94,7 @@ func TestUniqueIDs(t *testing.T) {
 		"An ID must be unique":     func(string) any { return count / 2 },
 		`generate_ok {"id":"n3"`:   repeatOnN3,
 		"such an ID as a string":   func(string) any { return float64(1<<60 + count) },
-		`"generate_ok":`:           func(string) any { return 1<<60 + count },
+		"Requests: generate_ok ":   func(string) any { return 1<<60 + count },
 		`must have the field "id"`: nil,
 	} {
 		wantVerdict(t, "-w unique-ids", func(_ *harness, m message) object {
@@ -171,7 +177,9 @@ func TestBroadcastTargets(t *testing.T) {
 
 func TestFigures(t *testing.T) {
 	const challenge = "-w broadcast --node-count 25 --rate 100 --latency 100 "
-	const figures = `VALID, with these replies and faults: {}
+	const figures = `VALID
+Requests: broadcast_ok 2, no reply 1
+Faults: none
 Messages per operation: 20.00
 Latency until every node has a value: median 400ms, maximum 600ms
 `
@@ -193,6 +201,8 @@ Challenge 3e: MISSED messages (targets: below 20 messages, median 1s, maximum 2s
 	} {
 		h, _ := newTestHarness(t, challenge+c.options)
 		h.now, h.nodeMessages, h.operations = 20, 60, 3
+		h.replyCounts = map[string]int{"broadcast_ok": 2, "no reply": 1}
+		h.faultCounts["heal"] = 1
 		h.latencies = []time.Duration{600 * time.Millisecond, 0, 400 * time.Millisecond}
 		var out strings.Builder
 		h.printFigures(&out, c.elapsed)
@@ -240,6 +250,52 @@ func TestRate(t *testing.T) {
 			t.Errorf("the clients made %d operations, want about 5000", h.operations)
 		}
 	})
+}
+
+// Maelstrom sends a commit as a part of its poll.
+func TestKafkaCommitIsNoOperation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := newTestHarness(t, "-w kafka --rate 500 --time-limit 2")
+		k := &fakeKafka{"correct", map[string][][2]int{}, map[string]int{}}
+		requests := map[bool]int{} // by whether they are commits
+		simulate(t, h, 0, func(m message) object {
+			if h.operations <= 0 { // The final polls do not count.
+				requests[m.Body.kind() == "commit_offsets"]++
+			}
+			return k.handle(h, m)
+		})
+		if h.operations != requests[false] || requests[true] == 0 {
+			t.Errorf("operations = %d, want %d, without %d commits",
+				h.operations, requests[false], requests[true])
+		}
+	})
+}
+
+// The neighbors are those of Maelstrom's broadcast.clj, for seven nodes.
+func TestTopologies(t *testing.T) {
+	for name, want := range map[string]string{
+		"grid":  "13 024 15 046 135 24 3",
+		"line":  "1 02 13 24 35 46 5",
+		"total": "123456 023456 013456 012456 012356 012346 012345",
+		"tree":  "12 034 056 1 1 2 2",
+		"tree2": "12 034 056 1 1 2 2",
+		"tree3": "123 0456 0 0 1 1 1",
+		"tree4": "1234 056 0 0 0 1 1",
+	} {
+		var got []string
+		runVerdict(t, "-w broadcast --rate 1 --node-count 7 --topology "+name,
+			func(h *harness, m message) object {
+				if topology := field[map[string][]string](m, "topology"); got == nil {
+					for _, node := range h.nodes {
+						got = append(got, strings.ReplaceAll(strings.Join(topology[node], ""), "n", ""))
+					}
+				}
+				return nil
+			})
+		if strings.Join(got, " ") != want {
+			t.Errorf("the neighbors in %s are %v, want %s", name, got, want)
+		}
+	}
 }
 
 func TestUnsupportedCommandIsRepeatedForTheFullHarness(t *testing.T) {

@@ -15,9 +15,10 @@ import (
 	"testing"
 )
 
-// section returns the part of the harness's README whose heading starts with a prefix.
+// section returns the part of the harness's tutorial, or of its next page, whose heading starts with a prefix.
 func (m ownedModule) section(prefix string) string {
-	_, text, _ := strings.Cut(m.read("maelstrom/README.md"), "# "+prefix)
+	pages := m.read("maelstrom/README.md") + m.read("maelstrom/workloads.md")
+	_, text, _ := strings.Cut(pages, "# "+prefix)
 	text, _, _ = strings.Cut(text, "\n##")
 	return text
 }
@@ -77,7 +78,7 @@ func TestHarnessExercises(t *testing.T) {
 func TestHarnessWorkloadExercise(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
-	exercise := m.section("5.")
+	exercise := m.section("Write a workload")
 	m.writeFiles(exercise)
 	m.applyDiff(exercise)
 	m.run("go fmt ./... | grep .", 1, "")
@@ -88,7 +89,7 @@ func TestHarnessWorkloadExercise(t *testing.T) {
 		t.Fatalf("the exercise has the commands %q, want three", commands)
 	}
 	m.run(commands[0], 0, "")
-	m.run(commands[1], 0, "VALID, with")
+	m.run(commands[1], 0, "VALID\nRequests: reserve_ok ")
 	m.run(commands[2], 1, "INVALID: A seat must keep its owner")
 
 	m.edit("maelstrom/seatnode/main.go", sourceEdit{`"reserve_ok"`, `"error"`})
@@ -116,7 +117,7 @@ func newOrderID() string { return rand.Text() }
 
 	command := regexp.MustCompile(`(?m)^go .*`).FindString(guide)
 	m.run(command+" >output", 0, "")
-	want := regexp.MustCompile(`^orders: No two orders get the same ID.\n\$ .*\nVALID, with .*\n.*\n$`)
+	want := regexp.MustCompile(`^orders: No two orders get the same ID.\n\$ .*\nVALID\n(.*\n){4}$`)
 	if got := m.read("output"); !want.MatchString(got) {
 		t.Errorf("%s printed %q, want a match of %s", command, got, want)
 	}
@@ -156,7 +157,7 @@ func TestLedgerRulesAreNeverInvalid(t *testing.T) {
 	}{
 		{extra, "bank", 0, "VALID"},
 		{extra, "g-counter", 0, "VALID"},
-		{some, "g-counter", 0, `"error":`},
+		{some, "g-counter", 0, ", error "},
 		{all, "bank", 2, "deposit-limit: not this amount"},
 		{all, "g-counter", 2, "deposit-limit: not this amount"},
 	} {
