@@ -188,6 +188,27 @@ func TestRepeatedCASIsNotBlamed(t *testing.T) {
 	}, `too low\.\n`, func([]string) []string { return []string{"read_ok"} })
 }
 
+// The nodes tell each other of each add once.
+func TestCauseOfLostGossip(t *testing.T) {
+	wantCause(t, "-w g-counter --time-limit 1 --rate 100 --nemesis partition", func() fakeNode {
+		sums := map[string]int{}
+		return func(h *harness, m message) object {
+			if m.Body.kind() == "read" {
+				return object{"value": sums[m.Dest]}
+			}
+			sums[m.Dest] += field[int](m, "delta")
+			for _, peer := range h.nodes {
+				if isClient(m.Src) && peer != m.Dest {
+					callFrom(h, m.Dest, peer, object{"type": "add", "delta": m.Body["delta"]}, -1)
+				}
+			}
+			return nil
+		}
+	}, `but (n\d) returned \d+, which`, func(g []string) []string {
+		return []string{"cannot reach", "-> " + g[1] + " LOST add"}
+	})
+}
+
 // The nodes append to a list in the store without a cas.
 func TestCauseOfAnOverwrittenValue(t *testing.T) {
 	node := func(h *harness, m message) object {

@@ -12,7 +12,7 @@ type counter struct {
 	acknowledged int
 	least        int             // the sum of those that were acknowledged at least --staleness ago
 	lastRead     [maxClients]int // by client
-	badAdd       failure         // explains the last acknowledged add whose cas did not succeed exactly once
+	badAdd       failure         // the evidence from watchAdd
 }
 
 const minDelta = 10_000 // Large deltas let a wrong sum reveal which add is at fault.
@@ -60,7 +60,8 @@ func (c *counter) checkRead(send sender, client int, node string) {
 	case value < last:
 		f := invalid("A counter must not decrease, but %s returned %d and then %d to c%d.",
 			node, last, value, client)
-		c.traceLoss(f.show(messages(node, anyClient).with(last).last(1)), node, sentIn)
+		f.show(messages(node, anyClient).with(last).last(1))
+		c.traceLoss(f, node, sentIn)
 		c.stop(c.traceSum(f, node, value, last-value))
 	}
 	c.lastRead[client] = value
@@ -82,12 +83,12 @@ func (c *counter) watchAdd(node string, delta int, updates []update) {
 	}
 }
 
-// traceSum adds the read that has just returned a wrong value, the write of that value, and any add
-// that was stored wrongly or whose delta is the difference.
+// traceSum adds the read that has just returned a wrong value, the write of that value, the node's
+// last gossip, and any add that was stored wrongly or whose delta is the difference.
 func (c *counter) traceSum(f *failure, node string, value, difference int) *failure {
 	f.text += c.badAdd.text
 	write := messages(anyNode, anyStore).matching(" (write|cas)_ok ").with(value).last(1)
-	f.show(c.badAdd.patterns...).show(write, anyLine.with(difference))
+	f.show(c.badAdd.patterns...).show(write, messages(anyNode, node), anyLine.with(difference))
 	return f.show(handling(node, c.exchange)...).blame(c.exchange)
 }
 

@@ -150,7 +150,9 @@ func test(ctx context.Context, args []string, out io.Writer) error {
 		h.dir = latest
 	}
 	link := filepath.Join(o.dir, "latest")
-	os.Remove(link)
+	if _, err := os.Readlink(link); err == nil { // Anything else there is not the harness's.
+		os.Remove(link)
+	}
 	os.Symlink(filepath.Base(h.dir), link)
 
 	if f, ok := verdict.(*failure); ok {

@@ -92,12 +92,8 @@ func (h *harness) explain(f *failure) {
 	f.text += "\n\n" + diagram
 }
 
-// readLines returns the lines of a log, or its error as a line. The verdict stands without them.
 func readLines(path string) []string {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return []string{err.Error()}
-	}
+	data, _ := os.ReadFile(path) // The verdict stands without the evidence.
 	return strings.Split(string(data), "\n")
 }
 
