@@ -130,7 +130,8 @@ func (b *bank) checkRead(send sender, client int, node string, recent ...transfe
 				"accounts %d and %d. Their latest requests were %v.", node, got, want, i, j, recent)
 			b.addStaleRead(f, node, sentIn)
 			f.show(messages(node, anyStore).with("LOST").between(b.exchange.from, 0))
-			b.stop(f.traceTransfers(recent...).blame(b.exchange))
+			f.traceTransfers(recent...).show(b.exchange)
+			b.stop(f.blame(b.exchange.with(fmt.Sprintf(`"%d"`, i))))
 		}
 	}
 }

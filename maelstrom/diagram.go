@@ -64,7 +64,7 @@ func drawDiagram(title string, nodes []string, lines excerpt, failing int) []byt
 		}
 		d.addLine(number, lines[number])
 	}
-	const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d">` +
+	const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %d">` +
 		"\n<style>\n%s</style>\n%s</svg>\n"
 	return fmt.Appendf(nil, svg, d.width+margin, d.y+margin, diagramStyle, d)
 }
