@@ -14,8 +14,8 @@ func (f *failure) traceSend(node string, value int) *failure {
 	return f.show(messages(anyClient, anyNode).with(value), messages(node, anyone).with(value))
 }
 
-// traceDelivery adds a value's broadcast, and the last messages that carried it to a node or failed to.
-// A message may have been lost on the way to a neighbor, so it adds those between all nodes too.
+// traceDelivery adds the request that wrote a value, and the last messages that carried it to a node.
+// It also adds the lost ones between all nodes, because a neighbor may have missed the value too.
 func (f *failure) traceDelivery(node string, value int) *failure {
 	return f.show(messages(anyClient, anyNode).with(value), messages(anyone, node).with(value),
 		messages(anyNode, anyNode).with("LOST").with(value))
@@ -73,7 +73,8 @@ func erasing(values ...int) func(update) string {
 // An rpc is a node's request to another node.
 type rpc struct {
 	dest, msgID string
-	line        int // in the message log
+	line        int  // in the message log
+	isLost      bool // whether the request or its reply was
 }
 
 // trackRPC remembers a node's last request to a peer, until the peer's reply arrives.
@@ -81,25 +82,35 @@ func (h *harness) trackRPC(from *process, m message, isLost bool) {
 	replyID, requestID := string(m.Body["in_reply_to"]), string(m.Body["msg_id"])
 	switch to := h.processes[m.Dest]; {
 	case replyID == "" && requestID != "":
-		from.awaited = rpc{m.Dest, requestID, h.logLines}
-	case !isLost && to.awaited.dest == from.node && to.awaited.msgID == replyID:
+		from.awaited = rpc{m.Dest, requestID, h.logLines, isLost}
+	case to.awaited.dest != from.node || to.awaited.msgID != replyID: // No one waits for this.
+	case isLost:
+		to.awaited.isLost = true
+	default:
 		to.awaited = rpc{}
 	}
 }
 
-// traceWait follows the requests without a reply from a silent node to the next one, and so on.
+// traceWait follows the requests without a reply from a silent node to the next one, and so on. It
+// then adds the probable causes.
 func (h *harness) traceWait(f *failure, node string) {
 	for visited := map[string]bool{}; !visited[node] && h.processes[node].awaited.dest != ""; {
 		visited[node] = true
 		r := h.processes[node].awaited
 		f.text += fmt.Sprintf(" %s has no reply from %s.", node, r.dest)
 		f.show(messages(anyone, node).between(0, r.line).last(1), anyLine.between(r.line, r.line))
+		if r.isLost {
+			f.text += " A partition has lost that request or its reply, so a node must not wait for it."
+			return
+		}
 		node = r.dest
 	}
 	if h.nodeMessages > 0 {
 		f.text += " A node that holds a lock or stops reading stdin while it waits for a reply can " +
 			"cause a deadlock."
 	}
+	f.text += " Check that each node handles the request's type, sets dest and in_reply_to, flushes " +
+		"stdout, and reads every line that has arrived."
 }
 
 // newestState returns the number of seq-kv's newest state.

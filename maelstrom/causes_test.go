@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"regexp"
 	"slices"
 	"testing"
@@ -95,6 +96,20 @@ func TestCauseOfADeadlock(t *testing.T) {
 	}
 }
 
+func TestWaitingThroughAPartitionIsNoDeadlock(t *testing.T) {
+	wantCause(t, "-w echo --rate 50 --nemesis partition --availability total", func() fakeNode {
+		return func(h *harness, m message) object {
+			if isClient(m.Src) {
+				for _, peer := range h.nodes {
+					callFrom(h, m.Dest, peer, object{"type": "copy"}, forever)
+				}
+			}
+			return object{"echo": m.Body["echo"]}
+		}
+	}, `(n\d) has no reply from (n\d)\. A partition has lost that [^.]*\.\n`,
+		func(g []string) []string { return []string{"cannot reach", g[1] + " -> " + g[2] + " LOST copy"} })
+}
+
 func TestSilenceWithoutRequestsIsNoDeadlock(t *testing.T) {
 	wantCause(t, "-w echo", func() fakeNode {
 		return func(h *harness, _ message) object {
@@ -112,7 +127,7 @@ func storedCounter(store string, add func(h *harness, node string, sum, delta in
 			return nil
 		}
 		if store == "seq-kv" { // This number often decreases, but it is not a sum.
-			value := pick(1, 1<<50) + h.logLines
+			value := rand.N(1_000_000)
 			callFrom(h, m.Dest, store, object{"type": "write", "key": "barrier", "value": value}, 1)
 		}
 		return object{"value": readSum(h, m.Dest, store)}

@@ -97,7 +97,7 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 		h.checkFields(node, reply)
 		return reply, acknowledged
 	case reply != nil && reply.kind() != "error":
-		h.stop(wrongReply(node, kind, reply))
+		h.stop(wrongReply(node, kind, reply).show(h.exchange))
 	case h.alwaysAvailable:
 		h.stop(h.unavailable(src, node, request, reply))
 	case slices.Contains(definiteCodes, reply.code()):
@@ -142,8 +142,6 @@ func (h *harness) silence(client, node, kind string) *failure {
 	f := unknown("%s has not replied to %s's %s for %d seconds without faults.",
 		node, client, kind, silenceSeconds)
 	h.traceWait(f, node)
-	f.text += " Check that the node handles that type, sets dest and in_reply_to, flushes stdout, " +
-		"and leaves no line in its buffer for stdin."
 	return f.blame(messages(client, node).last(1)).show(messages(node, anyone)).showStderr(node)
 }
 

@@ -15,15 +15,13 @@ type counter struct {
 	badAdd       failure         // the evidence from watchAdd
 }
 
-const minDelta = 10_000 // Large deltas let a wrong sum reveal which add is at fault.
-
 func newCounter(h *harness) workload { return &counter{harness: h} }
 
 func (c *counter) setup(string) {}
 
 func (c *counter) step(client int, node string) {
 	c.checkRead(c.call, client, node)
-	delta := minDelta + rand.N(9*minDelta)
+	delta := 10_000 + rand.N(90_000) // Such deltas let a wrong sum reveal which add is at fault.
 	c.most += delta
 	earlierUpdates := len(c.updates)
 	_, result := c.call(client, node, object{"type": "add", "delta": delta})
@@ -96,7 +94,7 @@ func (c *counter) traceSum(f *failure, node string, value, difference int) *fail
 func (c *counter) traceLoss(f *failure, node string, sentIn int) {
 	c.traceOverwrite(f, func(u update) string {
 		before, after := number(u.before), number(u.after)
-		if minDelta <= after && after < before && before <= c.most { // Other numbers are not sums.
+		if after < before && c.stores[u.store].wasRead[u.key] { // A key that no one reads is no sum.
 			return fmt.Sprintf("lowered %d to %d", before, after)
 		}
 		return ""

@@ -135,7 +135,9 @@ func (h *harness) callStore(from *process, m message) {
 	s := h.stores[m.Dest]
 	before := s.values[key]
 	reply, changed := s.execute(m.Src, request)
-	if request.kind() != "read" {
+	if request.kind() == "read" {
+		s.wasRead[key] = true
+	} else {
 		increment := number(string(request["to"])) - number(string(request["from"]))
 		u := update{from.node, m.Dest, key, before, s.values[key], increment, h.logLines + 1}
 		h.updates = append(h.updates, u)

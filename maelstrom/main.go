@@ -85,7 +85,7 @@ func run(args []string, out io.Writer) int {
 	return f.exitCode
 }
 
-const serveHint = `You need no server. The results of the last run are files in store/latest:
+const serveHint = `You need no server. The last run's results are in these files, unless it had another --store:
   store/latest/messages.svg   a diagram, which you can open in a browser
   store/latest/messages.log   all messages and faults
   store/latest/node-logs      each node's stderr`

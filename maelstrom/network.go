@@ -72,7 +72,7 @@ func (h *harness) parseMessage(node string, line []byte) (message, error) {
 			"but %s printed %#.200q. Put other fields into the body.", node, line)
 	case err != nil || m.Body == nil:
 		return m, invalid("Each line on stdout must be one JSON object with src, dest and body, "+
-			"but %s printed %#.200q. Use stderr for logs.", node, line)
+			"but %s printed %#q. Use stderr for logs.", node, clip(string(line), 200))
 	case !exists(m.Src):
 		f := invalid("%s sent a message from %q, which does not exist. Did it send this before "+
 			"it had the node_id from init? %.200s", node, m.Src, line)

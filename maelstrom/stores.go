@@ -23,6 +23,7 @@ type store struct {
 	changes []change          // Change n led from state n to state n+1.
 	seen    map[string]int    // by node: the last state that it saw
 	stale   map[access]int    // the state that a node last saw a key in, if its value there was old
+	wasRead map[string]bool   // by key
 	unlucky string            // the node whose next request gets the oldest state that is allowed
 }
 
@@ -33,10 +34,11 @@ type (
 
 func newStore(maxLag int) *store {
 	return &store{
-		maxLag: maxLag,
-		values: map[string]string{},
-		seen:   map[string]int{},
-		stale:  map[access]int{},
+		maxLag:  maxLag,
+		values:  map[string]string{},
+		seen:    map[string]int{},
+		stale:   map[access]int{},
+		wasRead: map[string]bool{},
 	}
 }
 

@@ -164,7 +164,7 @@ func (r *registers) checkReads(t *txn) {
 			f = invalid("A transaction must run in order, but %v read %d before it wrote it.", t, op.value)
 		}
 		if f != nil {
-			r.stop(f.traceSend(t.node, op.value).blame(t.exchange))
+			r.stop(f.traceSend(t.node, op.value).traceDelivery(t.node, op.value).blame(t.exchange))
 		}
 	}
 }

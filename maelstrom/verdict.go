@@ -71,11 +71,11 @@ func (h *harness) explain(f *failure) {
 	path := filepath.Join(h.dir, "messages.log")
 	lines := readLines(path)
 	shown := excerpt{}
-	if f.patterns == nil && f.blamed == nil {
-		f.show(messages(anyClient, anyNode), messages(anyNode, anyClient))
-	}
 	last := shown.add(lines, f.patterns...)
 	failing := cmp.Or(shown.add(lines, f.blamed...), last)
+	if failing == 0 {
+		shown.add(lines, messages(anyClient, anyNode), messages(anyNode, anyClient))
+	}
 	if !strings.Contains(shown.format(path), " LOST ") { // Then any loss may be the cause.
 		shown.add(lines, messages(anyNode, anyStore).with("LOST").last(1))
 	}
