@@ -247,7 +247,8 @@ func TestCauseOfAnOverwrittenValue(t *testing.T) {
 		"broadcast": `must reach every node.* erased (\d+)`,
 		"kafka":     `An offset must have one message.* erased (\d+)`,
 	} {
-		wantCause(t, "--rate 200 --time-limit 1 -w "+workload, func() fakeNode { return node }, claim, func(g []string) []string {
+		options := "--rate 200 --time-limit 1 -w " + workload
+		wantCause(t, options, func() fakeNode { return node }, claim, func(g []string) []string {
 			return []string{`-> lin-kv write .*` + g[1], `-> lin-kv write `}
 		})
 	}
