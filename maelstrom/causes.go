@@ -77,26 +77,29 @@ type rpc struct {
 	isLost      bool // whether the request or its reply was
 }
 
-// trackRPC remembers a node's last request to a peer, until the peer's reply arrives.
+// trackRPC remembers a node's last request to each peer, until the peer's reply arrives.
 func (h *harness) trackRPC(from *process, m message, isLost bool) {
 	replyID, requestID := string(m.Body["in_reply_to"]), string(m.Body["msg_id"])
-	switch to := h.processes[m.Dest]; {
-	case replyID == "" && requestID != "":
-		from.awaited = rpc{m.Dest, requestID, h.logLines, isLost}
-	case to.awaited.dest != from.node || to.awaited.msgID != replyID: // No one waits for this.
-	case isLost:
-		to.awaited.isLost = true
-	default:
-		to.awaited = rpc{}
+	if replyID == "" && requestID != "" {
+		from.awaited = slices.DeleteFunc(from.awaited, func(r rpc) bool { return r.dest == m.Dest })
+		from.awaited = append(from.awaited, rpc{m.Dest, requestID, h.logLines, isLost})
+	}
+	to := h.processes[m.Dest]
+	i := slices.IndexFunc(to.awaited, func(r rpc) bool { return r.dest == from.node && r.msgID == replyID })
+	if i >= 0 && isLost {
+		to.awaited[i].isLost = true
+	} else if i >= 0 {
+		to.awaited = slices.Delete(to.awaited, i, i+1)
 	}
 }
 
 // traceWait follows the requests without a reply from a silent node to the next one, and so on. It
 // then adds the probable causes.
 func (h *harness) traceWait(f *failure, node string) {
-	for visited := map[string]bool{}; !visited[node] && h.processes[node].awaited.dest != ""; {
+	for visited := map[string]bool{}; !visited[node] && len(h.processes[node].awaited) > 0; {
 		visited[node] = true
-		r := h.processes[node].awaited
+		awaited := h.processes[node].awaited
+		r := awaited[len(awaited)-1]
 		f.text += fmt.Sprintf(" %s has no reply from %s.", node, r.dest)
 		f.show(messages(anyone, node).between(0, r.line).last(1), anyLine.between(r.line, r.line))
 		if r.isLost {

@@ -107,7 +107,7 @@ func TestWaitingThroughAPartitionIsNoDeadlock(t *testing.T) {
 			return object{"echo": m.Body["echo"]}
 		}
 	}, `(n\d) has no reply from (n\d)\. A partition has lost that [^.]*\.\n`,
-		func(g []string) []string { return []string{"cannot reach", g[1] + " -> " + g[2] + " LOST copy"} })
+		func(g []string) []string { return []string{g[1] + " -> " + g[2] + " (LOST )?copy "} })
 }
 
 // n0 sends a request to n1, and then there is one more message.
@@ -115,21 +115,22 @@ func TestAwaitedRequest(t *testing.T) {
 	for _, c := range []struct {
 		src, dest, fields string
 		cutOff            []string
-		want              rpc
+		want              []rpc
 	}{
-		{"n1", "n0", `"in_reply_to":7,"msg_id":1`, nil, rpc{}},
-		{"n1", "n0", `"in_reply_to":7`, []string{"n0"}, rpc{"n1", "7", 1, true}},
-		{"n1", "n0", `"in_reply_to":6`, nil, rpc{"n1", "7", 1, false}},
-		{"n2", "n0", `"in_reply_to":7`, nil, rpc{"n1", "7", 1, false}},
-		{"n0", "n2", ``, nil, rpc{"n1", "7", 1, false}},
-		{"n0", "n2", `"msg_id":8`, nil, rpc{"n2", "8", 2, false}},
+		{"n1", "n0", `"in_reply_to":7,"msg_id":1`, nil, nil},
+		{"n1", "n0", `"in_reply_to":7`, []string{"n0"}, []rpc{{"n1", "7", 1, true}}},
+		{"n1", "n0", `"in_reply_to":6`, nil, []rpc{{"n1", "7", 1, false}}},
+		{"n2", "n0", `"in_reply_to":7`, nil, []rpc{{"n1", "7", 1, false}}},
+		{"n0", "n2", ``, nil, []rpc{{"n1", "7", 1, false}}},
+		{"n0", "n2", `"msg_id":8`, nil, []rpc{{"n1", "7", 1, false}, {"n2", "8", 2, false}}},
+		{"n0", "n1", `"msg_id":8`, nil, []rpc{{"n1", "8", 2, false}}},
 	} {
 		h, _ := newTestHarness(t, "-w broadcast")
 		h.route(h.processes["n0"], []byte(`{"src":"n0","dest":"n1","body":{"msg_id":7}}`))
 		h.cutOff = c.cutOff
 		line := fmt.Appendf(nil, `{"src":%q,"dest":%q,"body":{%s}}`, c.src, c.dest, c.fields)
 		h.route(h.processes[c.src], line)
-		if got := h.processes["n0"].awaited; got != c.want {
+		if got := h.processes["n0"].awaited; !slices.Equal(got, c.want) {
 			t.Errorf("after %s, n0 awaits %+v, want %+v", line, got, c.want)
 		}
 	}
@@ -178,8 +179,8 @@ func TestCauseOfReadingAndThenWriting(t *testing.T) {
 		func(g []string) []string {
 			write := ` -> seq-kv write "sum" {"msg_id":\d+,"value":`
 			return []string{
-				`(?s)` + write + g[2] + `.*` + g[1] + ` -> seq-kv read "sum"|` +
-					g[1] + ` -> seq-kv read "sum".*` + write + g[2],
+				`(?s)` + write + g[2] + `.*?` + g[1] + ` -> seq-kv read "sum"|` +
+					g[1] + ` -> seq-kv read "sum".*?` + write + g[2],
 				g[1] + write + g[3],
 			}
 		})

@@ -28,7 +28,7 @@ type process struct {
 	kill    func()
 	ready   bool // whether it has replied to init
 	exited  bool
-	awaited rpc // its last request to another node, unless that has a reply
+	awaited []rpc // its requests to other nodes that have no reply, oldest first
 }
 
 // start starts a node's process. Nothing is routed while the caller holds mu, so init is the first
