@@ -4,6 +4,10 @@ info:
   description: |
     Listings and sales. These paths exist with the flag `-shop` or `-demo`, and are all safe to repeat.
     A listing's ID is `LOGIN:KEY`. To find listings, use `GET /search/search`.
+
+    A new shop has no borders, so geo responds with 404 `no-dataset`. Omit `region` then, in listings and
+    in searches. The shop stores such a listing in the region `everywhere`, where it stays until it is
+    edited. Once there are borders, search with `region=ID,everywhere` to include those listings.
 paths:
   /shop/me:
     get:
@@ -154,7 +158,7 @@ components:
   schemas:
     Listing:
       type: object
-      required: [title, region]
+      required: [title]
       additionalProperties: false
       properties:
         title: {type: string, minLength: 1, maxLength: 500, description: "One line of up to 500 bytes in UTF-8, and not blank."}
@@ -162,8 +166,11 @@ components:
         region:
           type: string
           description: |
-            An ID from `GET /geo/lookup` or `GET /geo/regions`. Once the administrator has uploaded
-            borders, any other gets 400 `region-unknown`.
+            While the shop has no borders, omit it or leave it empty, and the listing gets the region
+            `everywhere`. Do not invent an ID, because neighbors would not find the listing later.
+
+            Once the administrator has uploaded borders, send an ID from `GET /geo/lookup` or
+            `GET /geo/regions`. Any other value, including `everywhere` or none, gets 400 `region-unknown`.
         price:
           type: integer
           format: int64

@@ -152,7 +152,7 @@ func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string
 }
 
 // readListing returns the body of a PUT, unless its description is too long or its region does not
-// exist. Search checks the rest.
+// exist. It adds the region if that is missing and geo has no borders. Search checks the rest.
 func (s *shop) readListing(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	// JSON can take six bytes to write one, and the other fields need some space too.
 	body, err := readBodyUpTo(w, r, 8*maxBodyBytes)
@@ -167,7 +167,23 @@ func (s *shop) readListing(w http.ResponseWriter, r *http.Request) ([]byte, erro
 		const format = "the field body has %d bytes, but the limit is %d"
 		return nil, invalidRequest(format, len(listing.Body), maxBodyBytes)
 	}
-	return body, s.checkRegion(r.Context(), listing.Region)
+	if err := s.checkRegion(r.Context(), listing.Region); err != nil || listing.Region != "" {
+		return body, err
+	}
+	return withRegionEverywhere(body)
+}
+
+// withRegionEverywhere sets the region that the page uses without borders; see page/place.js.
+func withRegionEverywhere(body []byte) ([]byte, error) {
+	var listing struct {
+		Region string
+		Others json.RawMessage `json:",embed"` // stay as they are, so that search can check them
+	}
+	if err := serve.DecodeStrictly(body, &listing); err != nil {
+		return body, nil // Search rejects it, and names the cause.
+	}
+	listing.Region = "everywhere"
+	return json.Marshal(listing)
 }
 
 // checkRegion fails if geo has borders, but not this region, because no neighbor would find a
@@ -180,7 +196,8 @@ func (s *shop) checkRegion(ctx context.Context, id string) error {
 	case hasCode(err, "no-dataset"):
 		return nil
 	case err == nil && (len(page.Items) == 0 || page.Items[0].ID != id):
-		return serve.Errorf(400, "region-unknown", "the region %.100q is not in GET /geo/regions", id)
+		return serve.Errorf(400, "region-unknown",
+			"the region %.100q does not exist; send an ID from GET /geo/lookup or /geo/regions", id)
 	}
 	return err
 }

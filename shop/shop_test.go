@@ -384,6 +384,58 @@ func testSaleFinishesByItself(c client) {
 
 const uploadBorders = "POST /geo/datasets?id=id&name=name"
 
+func TestListingWithoutRegion(t *testing.T) {
+	c := start(t, system{binDir: buildServices(t), dataDir: t.TempDir()})
+	admin, anna := c.logIn("admin"), c.logIn("anna")
+	const put, get = "PUT /shop/listings/1", "GET /search/documents/anna:1"
+	for body, want := range map[string]string{
+		`{"title":"a"}`:                          `"title":"a","region":"everywhere"`,
+		`{"title":"b","region":""}`:              `"title":"b","region":"everywhere"`,
+		`{"title":"c","region":null}`:            `"title":"c","region":"everywhere"`,
+		` { "TITLE": "d", "REGION": "" } `:       `"title":"d","region":"everywhere"`,
+		`{"title":"e","price":9007199254740991}`: `"everywhere","price":9007199254740991`,
+		`{"title":"half of \ud83d"}`:             `"title":"half of ` + "\ufffd",
+		`{"title":"f","Region":"own"}`:           `"title":"f","region":"own"`,
+	} {
+		anna.want(put, body, 204, "")
+		anna.want(get, "", 200, want)
+	}
+	for body, code := range map[string]string{
+		`{"title":"a","prize":1}`:                  "json-unknown-field",
+		`{"title":"a","others":{}}`:                "json-unknown-field",
+		`{"title":"a","re_gion":""}`:               "json-unknown-field",
+		`{"title":"a","title":"b"}`:                "json-syntax",
+		`{"title":"a","Title":"b"}`:                "json-syntax",
+		`{"title":"a","region":"own","Region":""}`: "json-syntax",
+		`{"title":"a"}{}`:                          "json-syntax",
+		`{"title":"a","price":1.0}`:                "json-type",
+		`{"title":"a","price":9007199254740992}`:   "document-invalid",
+		`{"title":"a","seller":"bo"}`:              "document-invalid",
+		`{"title":"` + "\xff" + `"}`:               "json-encoding",
+		`{}`:                                       "document-invalid",
+		`null`:                                     "document-invalid",
+	} {
+		anna.want(put, body, 400, code)
+	}
+
+	var seen struct{ Version string }
+	must(t, json.Unmarshal([]byte(anna.want(get, "", 200, "")), &seen))
+	const edit = `{"title":%q,"version":%q}`
+	for range 2 { // The second request is a retry.
+		anna.want(put, fmt.Sprintf(edit, "lamp", seen.Version), 204, "")
+	}
+	anna.want(put, fmt.Sprintf(edit, "outdated", seen.Version), 409, "listing-changed")
+
+	for range 2 { // A later upload need not have the region everywhere either.
+		admin.want(uploadBorders, borders, 204, "")
+	}
+	anna.want("GET /search/search?region=old-town,everywhere", "", 200, `"lamp"`)
+	anna.want(put, `{"title":"lamp"}`, 400, "GET /geo/lookup")
+	anna.want(put, `{"title":"lamp","region":"everywhere"}`, 400, "region-unknown")
+	anna.want(put, `{"title":"lamp","region":"riverside"}`, 204, "")
+	anna.want("GET /search/search?region=old-town,everywhere", "", 200, `"items":[]`)
+}
+
 // The listings so far are in the region r.
 func testNewBorders(c client) {
 	admin, anna := c.logIn("admin"), c.logIn("anna")

@@ -104,9 +104,9 @@ func list(anna, bo user, region string) {
 	// Go's JSON takes six bytes for a "<", so the request is much longer than the description.
 	description := strings.Repeat("<", must(strconv.Atoi(os.Getenv("MAX_LENGTH"))))
 	bookcase := api.Listing{
-		Title: "Bookcase", Body: &description, Region: region, Price: new(int64(30000)),
+		Title: "Bookcase", Body: &description, Region: &region, Price: new(int64(30000)),
 	}
-	lamp := api.Listing{Title: "Lamp", Region: region}
+	lamp := api.Listing{Title: "Lamp", Region: &region}
 	wantStatus(204, must(anna.PutListingWithResponse(ctx, "k1", bookcase)))
 	wantStatus(204, must(bo.PutListingWithResponse(ctx, "k1", lamp)))
 
@@ -117,7 +117,7 @@ func list(anna, bo user, region string) {
 	long, lost := bookcase, bookcase
 	long.Body = new(description + "a")
 	printRejection("one more byte:", "long", long)
-	lost.Region = "nowhere"
+	lost.Region = new("nowhere")
 	printRejection("region nowhere:", "lost", lost)
 }
 
