@@ -769,6 +769,7 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "GET /authz/auth-request", Handle: s.withSession(s.authRequest)},
 		{Pattern: "GET /authz/users/{user}", Handle: s.access.WithAdmin(s.getBan)}, // for the shop
 		{Pattern: "GET /.well-known/jwks.json", Handle: s.publicKeys},
+		{Pattern: "GET /metrics", Handle: s.withOperator(serve.WriteMetrics)},
 		serve.DebugRoute(s.withOperator),
 	}
 }

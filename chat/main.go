@@ -439,6 +439,7 @@ func (a api) routes() []serve.Route {
 		{Pattern: "POST /gossip", Handle: a.gossip},
 		{Pattern: "GET /health", Handle: a.health},
 		{Pattern: "GET /{$}", Handle: servePage},
+		{Pattern: "GET /metrics", Handle: a.WithOperator(a.metrics)},
 		serve.DebugRoute(a.WithOperator),
 	}
 }
@@ -461,6 +462,22 @@ func (a api) health(w http.ResponseWriter, _ *http.Request) error {
 	}
 	a.mu.Unlock()
 	return serve.WriteHealth(w, map[string]any{"status": status, "peers": peers})
+}
+
+// metrics adds each peer's last contact to the metrics that every service has.
+func (a api) metrics(w http.ResponseWriter, r *http.Request) error {
+	if err := serve.WriteMetrics(w, r); err != nil {
+		return err
+	}
+	const name = "chat_peer_last_contact_timestamp_seconds"
+	text := serve.MetricHeader(name, "gauge", "The Unix time of the last pull that succeeded, or 0.")
+	a.mu.Lock()
+	for _, p := range a.peers {
+		text += fmt.Sprintf("%s{peer=%q} %d\n", name, p.Name, max(0, p.LastContact.Unix()))
+	}
+	a.mu.Unlock()
+	_, err := io.WriteString(w, text)
+	return err
 }
 
 var keyPattern = regexp.MustCompile(`^[!-~]{0,255}$`)

@@ -430,6 +430,7 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "GET /lookup", Handle: s.lookup, Query: "lon lat"},
 		{Pattern: "GET /regions", Handle: s.listRegions, Query: "limit cursor"},
 		{Pattern: "GET /regions/{id}", Handle: s.getRegion},
+		{Pattern: "GET /metrics", Handle: s.WithOperator(serve.WriteMetrics)},
 		serve.DebugRoute(s.WithOperator),
 	}
 }

@@ -590,6 +590,7 @@ func (s *service) routes() []serve.Route {
 	return []serve.Route{
 		{Pattern: "POST /ingest", Handle: s.WithAdmin(s.ingest)},
 		{Pattern: "GET /search", Handle: s.WithAdmin(s.search), Query: "q from to limit"},
+		{Pattern: "GET /metrics", Handle: s.WithOperator(serve.WriteMetrics)},
 		serve.DebugRoute(s.WithOperator),
 	}
 }

@@ -448,6 +448,7 @@ func (s api) routes() []serve.Route {
 		{Pattern: "GET /accounts/{account}", Handle: s.WithUser(s.getAccount)},
 		{Pattern: "GET /accounts/{account}/entries", Handle: s.WithUser(s.getEntries),
 			Query: "limit cursor"},
+		{Pattern: "GET /metrics", Handle: s.WithOperator(serve.WriteMetrics)},
 		serve.DebugRoute(s.WithOperator),
 	}
 }

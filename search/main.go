@@ -677,6 +677,7 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "GET /search", Handle: s.WithUser(s.search),
 			Query: "q region seller sort limit cursor"},
 		{Pattern: "GET /regions", Handle: s.WithAdmin(s.listRegions)},
+		{Pattern: "GET /metrics", Handle: s.WithOperator(serve.WriteMetrics)},
 		serve.DebugRoute(s.WithOperator),
 	}
 }

@@ -36,7 +36,7 @@ func TestOnlyTheKeyNamesAUser(t *testing.T) {
 	}
 }
 
-func TestGatewaysKeyOpensOnlyTheProfiles(t *testing.T) {
+func TestGatewaysKeyCannotActAsAUser(t *testing.T) {
 	p := startShop(t)
 	admin := p.Client(t).As("admin")
 	admin.Get("/debug/vars").Want(200)
@@ -72,16 +72,17 @@ func TestChatPrintsItsLinkToATerminal(t *testing.T) {
 }
 
 func TestCommandsWithTheKeyInManual(t *testing.T) {
-	for _, test := range []struct{ page, program, port, want string }{
-		{"docs/access.md", "chat", "8082", `{"items":[]}`},
-		{"docs/monitor.md", "dongne", "8080", "chat.pprof"},
-		{"geo/README.md", "geo", "8083", `"name":"East"`},
-		{"logs/README.md", "logs", "8086", `"msg":"bank timeout"`},
-		{"search/README.md", "search", "8084", `"id":"a1"`},
+	for _, test := range []struct{ page, heading, program, port, want string }{
+		{"docs/access.md", "", "chat", "8082", `{"items":[]}`},
+		{"docs/monitor.md", "## Metrics", "dongne", "8080", "go_goroutines"},
+		{"docs/monitor.md", "## Profiles", "dongne", "8080", "chat.pprof"},
+		{"geo/README.md", "", "geo", "8083", `"name":"East"`},
+		{"logs/README.md", "", "logs", "8086", `"msg":"bank timeout"`},
+		{"search/README.md", "", "search", "8084", `"id":"a1"`},
 	} {
 		p := &Process{Binary: program(t, test.program), Dir: t.TempDir()}
 		p.Start(t)
-		block := ownedModule{t, moduleDir}.find(test.page, "(?s)```(?:sh|console)\n(.*?)```")
+		block := ownedModule{t, moduleDir}.find(test.page, "(?s)"+test.heading+".*?```(?:sh|console)\n(.*?)```")
 		script := regexp.MustCompile(`(?m)^(\$ |\{.*\n)`).ReplaceAllString(block, "") // without output
 		script = strings.NewReplacer("localhost:"+test.port, p.Addr(), "seconds=5", "seconds=1").Replace(script)
 		script = `curl() { command curl --fail "$@"; }` + "\n" + script + "ls"

@@ -166,7 +166,7 @@ func (g *Gateway) Run(
 // serve handles requests until the gateway stops, lets the open ones finish, and returns the cause.
 func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 	server := &http.Server{
-		Handler:        withBodyLimit(mux),
+		Handler:        withBodyLimit(serve.RecordRoutes(mux)),
 		MaxHeaderBytes: maxHeaderBytes,
 		WriteTimeout:   time.Hour, // It also applies to streams, so it exceeds the life of a token.
 	}

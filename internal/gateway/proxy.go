@@ -40,15 +40,16 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 	if r.Method == "CONNECT" || unprintable.MatchString(r.Header.Get("Upgrade")) {
 		return serve.Errorf(400, "request-invalid", "the method or the header Upgrade is invalid")
 	}
-	// The profiles stay available, because they may show why a service had to be switched off.
-	isDebug := strings.HasPrefix(r.URL.Path, "/"+service+"/debug/")
-	if err := g.CheckOn(service); err != nil && !isDebug {
+	// Metrics and profiles stay available, because they may show why a service was switched off.
+	prefix := "/" + service
+	isMonitoring := r.URL.Path == prefix+"/metrics" || strings.HasPrefix(r.URL.Path, prefix+"/debug/")
+	if err := g.CheckOn(service); err != nil && !isMonitoring {
 		return err
 	}
 	if err := g.limitAttempts(w, r); err != nil {
 		return err
 	}
-	if service == "logs" && user == g.Admin && !isWrite(r.Method) {
+	if service == "logs" && user == g.Admin && !isWrite(r.Method) && !isMonitoring {
 		if err := g.sendAudit(); err != nil { // A search must find every earlier write.
 			return err
 		}
@@ -67,6 +68,10 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 		ModifyResponse: func(response *http.Response) error {
 			silence.Stop()
 			response.Header.Del("X-Auth-Valid") // It would show how often other users log out.
+			if route := response.Header.Get(serve.RouteHeader); route != "" {
+				serve.SetRoute(w, strings.Replace(route, "/", prefix+"/", 1))
+			}
+			response.Header.Del(serve.RouteHeader)
 			switch control := http.NewResponseController(w); {
 			case response.StatusCode == http.StatusSwitchingProtocols:
 				go g.watchStream(r, service, user, func() {
@@ -88,7 +93,7 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 		Transport:  g.Client.Transport,
 		BufferPool: g.buffers,
 	}
-	http.StripPrefix("/"+service, proxy).ServeHTTP(w, r.WithContext(ctx))
+	http.StripPrefix(prefix, proxy).ServeHTTP(w, r.WithContext(ctx))
 	return failure
 }
 

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"crypto/sha256"
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
@@ -16,6 +17,7 @@ func (g *Gateway) routes() *http.ServeMux {
 	mux := serve.NewMux(g.Spec)
 	mux.Handle("GET /health", serve.HandlerFunc(g.getHealth))
 	mux.Handle("PUT /admin/routes/{service}/switch", g.withAdmin(g.putSwitch))
+	mux.Handle("GET /metrics", g.withOperator(serve.WriteMetrics))
 	debug := serve.DebugRoute(g.withOperator)
 	mux.Handle(debug.Pattern, debug.Handle)
 	for name, public := range g.Services {
@@ -28,9 +30,14 @@ func (g *Gateway) routes() *http.ServeMux {
 		asAdmin := func(w http.ResponseWriter, r *http.Request) error {
 			return proxy(w, r, g.Admin)
 		}
+		scrape := func(w http.ResponseWriter, r *http.Request) error {
+			serve.SetLogLevel(w, slog.LevelDebug) // Prometheus would fill the log.
+			return asAdmin(w, r)
+		}
 		prefix := "/" + name
 		mux.Handle(prefix+"/", g.WithUser(proxy))
 		mux.Handle("GET "+prefix+"/openapi.yaml", anonymous)
+		mux.Handle("GET "+prefix+"/metrics", g.withOperator(scrape))
 		mux.Handle("GET "+prefix+"/debug/", g.withOperator(asAdmin))
 		for _, route := range public {
 			method, path, _ := strings.Cut(route, " ")

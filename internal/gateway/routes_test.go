@@ -53,15 +53,17 @@ func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
 	post("192.0.2.1:1", "/chat/rooms", 502) // A 401 would make clients log out.
 }
 
-func TestOnlyOperatorsGetProfiles(t *testing.T) {
+func TestOnlyOperatorsGetProfilesAndMetrics(t *testing.T) {
 	c, _ := startFake(t, func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, "memstats for ", r.Header.Get("X-User"))
 	})
 	check := func(c client, status int) {
 		t.Helper()
-		want := map[int][2]string{200: {`"memstats"`, "memstats for " + c.g.Admin}}[status]
+		want := map[int][3]string{200: {`"memstats"`, "memstats for " + c.g.Admin, "go_goroutines"}}[status]
 		c.want("GET /debug/vars", "", status, want[0])
 		c.want("GET /chat/debug/vars", "", status, want[1])
+		c.want("GET /chat/metrics", "", status, want[1])
+		c.want("GET /metrics", "", status, want[2])
 	}
 	withKey := func(secret string) client {
 		return c.with("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("a:"+secret)))

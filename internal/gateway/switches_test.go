@@ -47,6 +47,7 @@ func TestSwitch(t *testing.T) {
 		anna.want("POST /chat/rooms", "", 503, "switched-off")
 		admin.want("GET /chat/rooms", "", 503, "the service chat off")
 		c.with("Authorization", "Bearer admin").want("GET /chat/debug/vars", "", 200, "")
+		c.with("Authorization", "Bearer admin").want("GET /chat/metrics", "", 200, "")
 		anna.want("GET /logs/search", "", 200, "")
 		wantDuration(t, "the stream", recheckInterval, func() { anna.wantNormalEnd(stream, "the switch") })
 		_, err := c.g.Call(t.Context(), "chat", "GET /rooms", nil, "", nil)

@@ -62,7 +62,10 @@ func (d *Dir) commit(b *batch, offset int64) {
 	}
 	if err := writeAndSync(b.file, b.lines); err != nil {
 		d.fail(fmt.Errorf("%w; check the disk, and start again", err))
+		return
 	}
+	d.Syncs.Add(1)
+	d.WrittenBytes.Add(int64(len(b.lines)))
 }
 
 // checkFile fails if an earlier write has failed, or if a file has lost its name or its end. For

@@ -8,12 +8,15 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 )
 
 // A Dir is a directory of journals. They fail together, because a record in one can depend on a
 // record in another. A Dir is safe for concurrent use.
 type Dir struct {
 	Path string
+
+	Syncs, WrittenBytes atomic.Int64 // of the batches so far, for metrics
 
 	log     *slog.Logger
 	lock    *os.File        // nil if there is none

@@ -27,6 +27,8 @@ func NewMux(spec []byte) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("/{$}", redirectTo("openapi.yaml"))
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
+		// The spec is public, so a viewer on any origin may read it.
+		w.Header().Set("Access-Control-Allow-Origin", "*")
 		w.Write(spec) // as text/plain, because a browser would download application/yaml
 	})
 	return mux
@@ -56,7 +58,7 @@ func Handler(spec []byte, maxBodyBytes int64, routes []Route) http.Handler {
 	mux.Handle(healthPattern, stuck.checkBefore(stuck.watch(health)))
 	// This limits the body in a copy of the request. If Body itself were replaced, net/http would
 	// wait for a rejected upload that a client with "Expect: 100-continue" never sends.
-	return http.MaxBytesHandler(mux, maxBodyBytes)
+	return http.MaxBytesHandler(RecordRoutes(mux), maxBodyBytes)
 }
 
 // call checks the query, so that no parameter is ignored, and runs the handler.

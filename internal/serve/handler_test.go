@@ -48,22 +48,23 @@ func TestErrorsAndTheirLogLines(t *testing.T) {
 	secret := errors.New("secret")
 	for name, test := range map[string]struct {
 		handle HandlerFunc
+		status int
 		code   string
 		want   line
 	}{
-		"problem": {returning(errors.Join(secret, Errorf(409, "stale", ""))), "stale", line{"INFO", 409}},
-		"error":   {returning(secret), "internal", line{"ERROR", 500}},
-		"write":   {returning(errors.Join(secret, journal.ErrFailed)), "outcome-unknown", line{"ERROR", 503}},
-		"left":    {returning(errors.Join(secret, context.Canceled)), "internal", line{"INFO", 500}},
+		"problem": {returning(errors.Join(secret, Errorf(409, "stale", ""))), 409, "stale", line{"INFO", 409}},
+		"error":   {returning(secret), 500, "internal", line{"ERROR", 500}},
+		"write":   {returning(errors.Join(secret, journal.ErrFailed)), 503, "outcome-unknown", line{"ERROR", 503}},
+		"left":    {returning(errors.Join(secret, context.Canceled)), 500, "internal", line{"INFO", 499}},
 		"panic": {func(w http.ResponseWriter, _ *http.Request) error {
 			w.Header().Set("Cache-Control", "immutable")
 			SetLogLevel(w, slog.LevelDebug)
 			panic(secret)
-		}, "internal", line{"ERROR", 500}},
+		}, 500, "internal", line{"ERROR", 500}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, log := send(get("/own"), test.handle)
-			wantProblem(t, w, test.want.Status, test.code)
+			wantProblem(t, w, test.status, test.code)
 			wantLine(t, log, test.want)
 			if strings.Contains(w.Body.String(), "secret") || !strings.Contains(log, "secret") {
 				t.Errorf("the body is %s and the log %s, want the cause only in the log", w.Body, log)
@@ -84,7 +85,7 @@ func TestResponses(t *testing.T) {
 		parts  []string // of the headers and the body
 	}{
 		{"/", nil, 302, []string{"Location:[openapi.yaml]"}},
-		{"/openapi.yaml", nil, 200, []string{"spec"}},
+		{"/openapi.yaml", nil, 200, []string{"spec", "Access-Control-Allow-Origin:[*]"}},
 		{"/missing", nil, 404, nil},
 		{"/own", returning(nil), 200, nil},
 		{"/own?limit=1&other=2", created, 201, []string{"application/json", "7\n"}},
@@ -101,6 +102,15 @@ func TestResponses(t *testing.T) {
 			if !strings.Contains(got, want) {
 				t.Errorf("GET %s = %s, want %q", test.path, got, want)
 			}
+		}
+	}
+}
+
+func TestOnlyTheSpecIsOpenToOtherOrigins(t *testing.T) {
+	for _, path := range []string{"/own", "/health", "/", "/missing"} {
+		w, _ := send(get(path), returning(nil))
+		if got := w.Header().Get("Access-Control-Allow-Origin"); got != "" {
+			t.Errorf("GET %s allows the origin %q, want none", path, got)
 		}
 	}
 }

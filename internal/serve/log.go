@@ -41,22 +41,29 @@ func RequestID(ctx context.Context) string {
 	return id
 }
 
-// A logLine is the writer that Wrap passes on. It collects what to log about the request.
+// A logLine is the writer that Wrap passes on. It collects what to log and count.
 type logLine struct {
 	Recorder
-	id    string
-	level slog.Level // if err is nil
-	err   error
+	id      string
+	level   slog.Level // if err is nil; the zero value is info
+	err     error
+	route   *string // see RecordRoutes
+	metrics *metrics
+
+	isFromGateway bool
 }
 
 // WriteHeader adds the ID only now, because ReverseProxy would drop it after an interim response,
 // and would otherwise add the service's copy to it.
 func (l *logLine) WriteHeader(status int) {
 	l.Header().Set(RequestIDHeader, l.id)
+	if l.isFromGateway {
+		l.Header().Set(RouteHeader, *l.route)
+	}
 	l.Recorder.WriteHeader(status)
 }
 
-// Wrap returns a handler that logs one line for each request, holds each response back until dir's
+// Wrap returns a handler that logs and counts each request, holds each response back until dir's
 // records are on disk, and treats a panic as a [HandlerFunc] does. Only a test needs to call it,
 // because [Until] does.
 //
@@ -65,16 +72,20 @@ func (l *logLine) WriteHeader(status int) {
 // for the gateway's own calls, which often expect one.
 func Wrap(log *slog.Logger, dir *journal.Dir, next http.Handler) http.Handler {
 	gated := withGate(dir, next)
+	counts := &metrics{dir: dir, finished: map[labels]histogram{}}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := r.Header.Get(RequestIDHeader)
 		if !requestIDPattern.MatchString(id) {
 			id = fmt.Sprintf("%016x", rand.Uint64())
 		}
 		r = r.WithContext(context.WithValue(r.Context(), requestIDKey{}, id))
-		line := &logLine{ResponseWriter: w, id: id, level: slog.LevelInfo}
+		line := &logLine{ResponseWriter: w, id: id, route: new(string), metrics: counts}
 		if IsFromGateway(r) {
+			line.isFromGateway = true
 			line.level = slog.LevelDebug
 		}
+		counts.open.Add(1)
+		defer counts.open.Add(-1)
 		defer line.write(log, r, time.Now()) // deferred, because a broken connection is a panic
 		gated.ServeHTTP(line, r)
 		if line.Status == 0 {
@@ -97,27 +108,33 @@ func logLineOf(w http.ResponseWriter) *logLine {
 	return &logLine{}
 }
 
-// write shortens the parts that can contain the client's text, so that no one can fill the disk.
+// write counts and logs a finished request. It shortens the parts that can contain the client's
+// text, so that no one can fill the disk.
 func (l *logLine) write(log *slog.Logger, r *http.Request, start time.Time) {
 	level, status := l.level, cmp.Or(l.Status, 200)
 	var cause any
 	if l.err != nil {
 		status = problemOf(l.err).Status
 		cause = fmt.Sprintf("%.4000v", l.err)
-		if !IsFromGateway(r) || r.Header.Get(ForwardedHeader) != "" {
+		if !l.isFromGateway || r.Header.Get(ForwardedHeader) != "" {
 			level = slog.LevelInfo
 		}
-		if status >= 500 && !errors.Is(l.err, context.Canceled) { // A client that leaves is no fault.
+		if status >= 500 && errors.Is(l.err, context.Canceled) {
+			status = 499 // A client that leaves is no fault. This status is nginx's for that.
+		}
+		if status >= 500 {
 			level = slog.LevelError
 		}
 	}
+	seconds := time.Since(start).Seconds()
+	l.metrics.observe(labels{cmp.Or(*l.route, "none"), status}, seconds)
 	if !log.Enabled(r.Context(), level) {
 		return
 	}
 	record := slog.NewRecord(time.Now(), level, "request", 0) // Logger.Log would look up its caller.
 	record.Add("request_id", l.id,
 		"method", fmt.Sprintf("%.20s", r.Method), "path", fmt.Sprintf("%.200s", r.URL.Path),
-		"status", status, "seconds", time.Since(start).Seconds(), "error", cause)
+		"status", status, "seconds", seconds, "error", cause)
 	log.Handler().Handle(r.Context(), record)
 }
 
