@@ -55,6 +55,13 @@ paths:
         content:
           application/json:
             schema: {$ref: "#/components/schemas/Listing"}
+            examples:
+              withoutBorders:
+                summary: In a shop without borders
+                value: {title: City bike, body: Seven gears and new tires., price: 30000}
+              withBorders:
+                summary: In a shop with borders, such as the demo
+                value: {title: City bike, body: Seven gears and new tires., region: riverside, price: 30000}
       responses:
         "204": {description: The listing is on disk and searchable.}
         default: {$ref: "#/components/responses/Problem"}
@@ -86,6 +93,7 @@ paths:
               required: [listing]
               properties:
                 listing: {type: string, description: "The listing's ID, such as anna:k1."}
+            example: {listing: "anna:k1"}
       responses:
         "200":
           description: The room, without `last`. Its name is the start of the title at its creation.
@@ -125,6 +133,7 @@ paths:
                 price: {type: integer, format: int64, minimum: 1, description: The price that the buyer saw.}
                 version: {type: string, description: The listing's version that the buyer saw.}
                 title: {type: string, description: The title that the buyer saw. The version covers it.}
+            example: {listing: "anna:k1", price: 30000, version: VERSION_FROM_SEARCH}
       responses:
         "204": {description: "You have bought the listing, now or earlier."}
         default: {$ref: "#/components/responses/Problem"}

@@ -88,6 +88,7 @@ paths:
         content:
           application/json:
             schema: {$ref: "#/components/schemas/Switch"}
+            example: {mode: "off"}
       responses:
         "200":
           description: The switch is on disk, and applies to the next request.
