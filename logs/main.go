@@ -203,7 +203,7 @@ func searchable(value string) string {
 func isHangul(r rune) bool { return '가' <= r && r <= '힣' }
 
 func isSeparator(r rune) bool {
-	return r != '_' && !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r)
+	return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r)
 }
 
 // containsWords reports whether text contains part at word boundaries. Korean appends particles to
@@ -357,9 +357,9 @@ type savedIndex struct {
 }
 
 // sourceOf identifies everything that an index depends on: the code, the version of Unicode and the
-// file's content. Raise the leading 1 when you change split.add.
+// file's content. Raise the leading 2 when you change split.add.
 func sourceOf(content []byte) string {
-	return fmt.Sprint("1 ", unicode.Version, " ", len(content), crc32.ChecksumIEEE(content))
+	return fmt.Sprint("2 ", unicode.Version, " ", len(content), crc32.ChecksumIEEE(content))
 }
 
 func (s *split) add(e entry) {

@@ -73,7 +73,9 @@ func TestWordsAndFields(t *testing.T) {
 		{"timeout out", ""},
 		{"out", "1"},
 		{"time", "1"},
-		{"user", "1"},
+		{"user", "0 1"},
+		{"id user_id", "0"},
+		{"id_user", ""},
 		{"orderId", "1"},
 		{"결제", "1"},
 		{"\u1100\u1167\u11af\u110c\u1166", "1"}, // decomposed 결제

@@ -225,6 +225,17 @@ func TestLogsStored(t *testing.T) {
 	}
 }
 
+// The first file is full. In its saved index, send_invoice is one word.
+func TestLogsStoredIndex(t *testing.T) {
+	p := startService(t, "logs", "DATA_DIR="+unpackStored(t, "logs", release0170))
+	check := func(c Client) {
+		c.As("admin").Get("/search?q=invoice").WantText(`"send_invoice"`, `"invoice paid"`)
+		c.As("admin").Get("/search?q=send_invoice").WantText(`"send_invoice"`, `"searched":1`)
+	}
+	check(p.Client(t))
+	check(restart(t, p))
+}
+
 // The journal has two uploads, whose IDs and names are in different properties. The second one has
 // a region with a hole, and a region with two islands.
 func TestGeoStored(t *testing.T) {
