@@ -11,7 +11,9 @@ func TestSpecHasTheUserRoutes(t *testing.T) {
 	wildcard := regexp.MustCompile(`\{[\w.-]+\}`) // Its name does not matter.
 	spec, err := os.ReadFile("../openapi.yaml")
 	must(t, err)
-	keys := specKeysByPath(wildcard.ReplaceAllString(string(spec), "{}"))
+	own, err := os.ReadFile("openapi.yaml") // Only this one has the shop's internal routes.
+	must(t, err)
+	keys := specKeysByPath(wildcard.ReplaceAllString(string(spec)+string(own), "{}"))
 	s := newShop(newGateway(t, t.TempDir())) // If your userRoutes needs another field, set it here.
 	for route := range s.userRoutes() {
 		method, path, _ := strings.Cut(wildcard.ReplaceAllString(route, "{}"), "/")

@@ -126,6 +126,9 @@ func TestShopTestNamesRoutesThatTheSpecLacks(t *testing.T) {
         properties:
           delete: {}
   /shop/flow: {get: {}, post: {}}
+  /shop/hidden:
+    x-internal: true
+    get: {}
   /shop/last:
     post: {}
 `
@@ -136,6 +139,7 @@ func TestShopTestNamesRoutesThatTheSpecLacks(t *testing.T) {
 		"POST /shop/flow":            false,
 		"/shop/flow":                 false,
 		"GET /pay/accounts/{id}":     false,
+		"GET /shop/hidden":           false,
 		"GET /shop/offers":           true,
 		"/shop/anything":             true,
 		"DELETE /shop/wallet":        true,
