@@ -152,18 +152,25 @@ func TestDockerfile(t *testing.T) {
 	}
 }
 
+func profilesBlock(t *testing.T, language string) string {
+	return pageBlocks(t, "add-a-service.md", "Add a service", language)
+}
+
+// addProfiles adds the example in docs/add-a-service.md and its test, but does not merge its spec.
+func (m ownedModule) addProfiles() {
+	m.write("profiles/main.go", profilesBlock(m.t, "go"))
+	m.write("profiles/main_test.go", pageBlocks(m.t, "add-a-service.md", "Test it", "go"))
+	m.write("profiles/openapi.yaml", profilesBlock(m.t, "yaml"))
+	m.editWithDiff("main.go", profilesBlock(m.t, "diff"))
+}
+
 func TestAddedServiceInManual(t *testing.T) {
 	t.Parallel()
-	block := func(language string) string {
-		return pageBlocks(t, "add-a-service.md", "Add a service", language)
-	}
 	m := newOwnedModule(t)
-	m.write("profiles/main.go", block("go"))
-	m.write("profiles/openapi.yaml", block("yaml"))
-	m.editWithDiff("main.go", block("diff"))
+	m.addProfiles()
 	m.run("go test .", 1, "openapi.yaml is stale")
 	m.run("go generate && grep /profiles/me: openapi.yaml", 0, "")
-	m.run(`test -z "$(gofmt -l .)" && go vet ./profiles && go test .`, 0, "ok")
+	m.run(`test -z "$(gofmt -l .)" && go vet ./profiles && go test . ./profiles`, 0, "ok")
 
 	p := m.startWithBackup()
 	wantProfile := func() {
@@ -181,10 +188,73 @@ func TestAddedServiceInManual(t *testing.T) {
 
 	alone := &Process{Binary: m.dir + "/bin/app/profiles", Dir: m.dir}
 	alone.Start(t)
-	got := m.do(strings.ReplaceAll(block("sh"), "127.0.0.1:8087", alone.Addr()))
+	got := m.do(strings.ReplaceAll(profilesBlock(t, "sh"), "127.0.0.1:8087", alone.Addr()))
 	if want := `{"text":"I fix bikes."}` + "\n"; got != want {
 		t.Errorf("the commands printed %q, want %q", got, want)
 	}
+	alone.Client(t).As("anna").Get("/metrics").Want(200)
+
+	// The example's test must notice a service that keeps its data only in memory.
+	m.edit("profiles/main.go", sourceEdit{"err := s.journal.Append(", "var err error; s.apply("})
+	m.run("go test ./profiles", 1, "--- FAIL: TestProfiles")
+}
+
+// addReviews applies the second example in docs/add-a-service.md.
+func (m ownedModule) addReviews() {
+	const guide, table = "docs/add-a-service.md", "return map[string]serve.UserHandler{\n"
+	block := func(language string) string {
+		return pageBlocks(m.t, "add-a-service.md", "Use the shop's facts", language)
+	}
+	m.do(m.find(guide, "`(cp docs/.*?)`"))
+	m.editWithDiff("profiles/main.go", block("diff"))
+	m.write("shop/shop.go", m.read("shop/shop.go")+"\n"+block("go"))
+	m.edit("shop/shop.go", sourceEdit{table, table + m.find(guide, "`(\"PUT /shop/.*?)`") + ",\n"})
+	servicePaths, shopPaths, _ := strings.Cut(block("yaml"), "  /shop/")
+	m.addPaths("profiles", servicePaths)
+	m.addPaths("shop", "  /shop/"+shopPaths)
+}
+
+func TestReviewsInManual(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	m.addProfiles()
+	m.addReviews()
+	m.run(`test -z "$(gofmt -l profiles)" && go vet ./profiles ./shop`, 0, "")
+	m.run("go test -run 'TestSpec|TestProfiles' . ./profiles ./shop", 0, "ok")
+	path := m.find("openapi.yaml", `(?s)/profiles/reviews/\{id\}:(.*?)\n  /`)
+	if !strings.Contains(path, "get:") || strings.Contains(path, "put:") {
+		t.Errorf("the top spec has %s\nwant only the operation get", path)
+	}
+
+	p := m.startWithBackup()
+	as := func(user string) Client { return p.Client(t).Bearer(gatewayToken(p.Client(t), user)) }
+	admin, anna, bo, cy := as("admin"), as("anna"), as("bo"), as("cy")
+	const review, text = "/shop/reviews/anna:bike", `{"text":"Fine"}`
+	anna.Put("/shop/listings/bike", shopBike).Want(204)
+	bo.Put(review, text).WantProblem(403, "forbidden")
+	buyBike(bo, "anna:bike").WantProblem(409, "insufficient-funds")
+	bo.Put(review, text).WantProblem(403, "forbidden") // The sale is canceled.
+	transferKRW(admin, "1", "shop-cash", "acct_bo:KRW", 1000).Want(201)
+	buyBike(bo, "anna:bike").Want(204)
+
+	for _, other := range []Client{anna, cy} {
+		other.Put(review, text).WantProblem(403, "forbidden")
+	}
+	bo.Put("/profiles/reviews/anna:bike?buyer=bo", text).WantProblem(403, "scope-missing")
+	bo.Put(review, `{"text":"Fine","buyer":"cy"}`).WantProblem(400, "json-unknown-field")
+	admin.Put("/admin/routes/profiles/switch", `{"mode":"off"}`).Want(200)
+	bo.Put(review, text).WantProblem(503, "switched-off")
+	admin.Put("/admin/routes/profiles/switch", `{"mode":"on"}`).Want(200)
+	cy.Get("/profiles/reviews/anna:bike").WantProblem(404, "unknown")
+	bo.Put(review, text).Want(204)
+
+	p.Kill()
+	p.Start(t)
+	bo = as("bo")
+	bo.Put(review, text).Want(204) // This is a retry.
+	bo.Put(review, `{"text":"Bad"}`).WantProblem(409, "review-exists")
+	as("cy").Get("/profiles/reviews/anna:bike").WantBody(`{"buyer":"bo","text":"Fine"}`)
+	bo.Get("/profiles/users/bo").WantProblem(404, "unknown") // A review is not a profile.
 }
 
 func TestAddedChatEventInManual(t *testing.T) {
