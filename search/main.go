@@ -3,16 +3,18 @@
 // Each region has an inverted index, which maps a key to the listings that have it, so a search
 // in one neighborhood never reads the listings of another. An English word's keys are its first two
 // and four letters, so that its beginning finds it. Korean joins nouns and particles without spaces,
-// so its keys are syllables and bigrams, which are pairs of adjacent syllables:
+// so its keys are syllables and bigrams, which are pairs of adjacent syllables. People space words
+// in different ways, so a key continues into the next word:
 //
-//	listing  Bookcase                           bo book
-//	query    boo                                bo
-//	listing  전기자전거를 ("electric bicycle")  전기 기자 자전 전거 거를, and each syllable
-//	query    자전거 ("bicycle")                 자전 전거
+//	listing  T-shirt                              ts tshi sh shir, and each word
+//	query    tshirt                               tshi
+//	listing  전기 자전거를 ("electric bicycle")  전기 기자 자전 전거 거를, and each syllable
+//	query    자전거 ("bicycle")                   자전 전거 거
 //
-// The invariant is that a matching listing has every key of the query. A search therefore reads
-// only the listings of the rarest key, checks their text, and ranks the matches with BM25. The
-// indexes are in memory, and each start rebuilds them from a journal of all changes.
+// Each word of a query has several forms, such as bike and bikes. The invariant is that a listing
+// with a form has all keys of that form. A search therefore reads only the listings of the rarest
+// keys, checks their text, and ranks the matches with BM25. The indexes are in memory, and each
+// start rebuilds them from a journal of all changes.
 //
 // Start reading at index.prepare and scan.run. To store something new, extend change and index.apply.
 package main
@@ -64,7 +66,6 @@ const (
 	defaultPageSize = 20
 	maxPageSize     = 100
 	minQuotaBytes   = 512       // for each listing, because even a short one needs memory
-	maxScanBytes    = 64 << 10  // to score one hit, for all terms together
 	maxUserScans    = 2         // that run concurrently for one user
 	maxPrice        = 1<<53 - 1 // JavaScript rounds larger integers
 )
@@ -159,17 +160,25 @@ const (
 	letter          // or a single digit, because 6s is not 6
 )
 
+func isDigit(text string, i int) bool {
+	return i >= 0 && i < len(text) && '0' <= text[i] && text[i] <= '9'
+}
+
+func isSyllable(r rune) bool {
+	return r > unicode.MaxASCII && // The tables are slow.
+		(r == 'ー' || unicode.In(r, unicode.Hangul, unicode.Han, unicode.Hiragana, unicode.Katakana))
+}
+
 // classOf returns the class of the character r at text[i].
 func classOf(r rune, text string, i int) class {
-	isDigit := func(i int) bool { return i >= 0 && i < len(text) && '0' <= text[i] && text[i] <= '9' }
 	switch {
-	case isDigit(i) && (isDigit(i-1) || isDigit(i+1)):
+	case isDigit(text, i) && (isDigit(text, i-1) || isDigit(text, i+1)):
 		return number
-	case r <= unicode.MaxASCII && (unicode.IsLetter(r) || isDigit(i)): // The tables below are slow.
+	case r <= unicode.MaxASCII && (unicode.IsLetter(r) || isDigit(text, i)):
 		return letter
 	case r <= unicode.MaxASCII || r == '\uFE0F': // This mark follows an emoji.
 		return separator
-	case r == 'ー' || unicode.In(r, unicode.Hangul, unicode.Han, unicode.Hiragana, unicode.Katakana):
+	case isSyllable(r):
 		return syllable
 	case unicode.In(r, unicode.L, unicode.N, unicode.M):
 		return letter
@@ -177,80 +186,182 @@ func classOf(r rune, text string, i int) class {
 	return separator
 }
 
-// searchable returns the words of text: "아이폰 S24!" becomes "아이폰 <s> <24>". Matching is then a
-// substring test, in which 폰 is part of 아이폰, but <24> is not part of <240>.
-func searchable(text string) string {
-	text = normalize(text) + " "
-	words := make([]byte, 0, 1024)
+// accents lists each Latin letter, and then its forms with an accent or a stroke in Unicode.
+const accents = `
+	aàáâãäåāăąǎǟǡǻȁȃȧḁạảấầẩẫậắằẳẵặ bḃḅḇ cçćĉċčḉ dďḋḍḏḑḓđ eèéêëēĕėęěȅȇȩḕḗḙḛḝẹẻẽếềểễệ fḟ gĝğġģǧǵḡ
+	hĥȟḣḥḧḩḫẖħ iìíîïĩīĭįǐȉȋḭḯỉịı jĵǰ kķǩḱḳḵ lĺļľḷḹḻḽł mḿṁṃ nñńņňǹṅṇṉṋ
+	oòóôõöōŏőơǒǫǭȍȏȫȭȯȱṍṏṑṓọỏốồổỗộớờởỡợø pṕṗ rŕŗřȑȓṙṛṝṟ sśŝşšșṡṣṥṧṩ tţťțṫṭṯṱẗŧ
+	uùúûüũūŭůűųưǔǖǘǚǜȕȗṳṵṷṹṻụủứừửữự vṽṿ wŵẁẃẅẇẉẘ xẋẍ yýÿŷȳẏẙỳỵỷỹ zźżžẑẓẕ`
+
+// removeAccent returns the plain form of a lowercase letter, or -1 for a combining accent.
+func removeAccent(r rune) rune {
+	if r <= unicode.MaxASCII || r > 'ỹ' { // the last of the accents
+		return r
+	}
+	if '\u0300' <= r && r <= '\u036F' {
+		return -1
+	}
+	if i := strings.IndexRune(accents, r); i >= 0 {
+		return rune(accents[strings.LastIndexAny(accents[:i], " \t")+1])
+	}
+	return r
+}
+
+// A text has words without their spacing, case and accents, so that a substring test ignores those.
+// Its gaps tell how well such a substring fits. For "Men's café", it has:
+//
+//	letters  m e n s c a f e
+//	gaps    1 0 0 1 1 0 0 0 2
+type text struct {
+	letters string
+	gaps    string // before each byte of letters, and at the end
+	words   int
+}
+
+const (
+	noGap = iota
+	plainGap
+	gapAfterAccent
+)
+
+func (t text) hasGap(i int) bool { return t.gaps[i] != noGap }
+
+// wordAt returns the word that has the byte at i.
+func (t text) wordAt(i int) string {
+	start, end := i, i+1
+	for !t.hasGap(start) {
+		start--
+	}
+	for !t.hasGap(end) {
+		end++
+	}
+	return t.letters[start:end]
+}
+
+// followedBy returns both texts, with a line break that no match can cross.
+func (t text) followedBy(next text) text {
+	return text{t.letters + "\n" + next.letters, t.gaps + next.gaps, t.words + next.words}
+}
+
+// searchable returns the words of a title, a body or a query.
+func searchable(raw string) text {
+	raw = strings.ToLower(normalize(raw)) + " "
+	var letters strings.Builder
+	gaps, words := []byte{plainGap}, 0
 	start, previous := 0, separator
-	for i, r := range text {
-		current := classOf(r, text, i)
-		switch {
-		case current == previous:
-			continue
-		case previous == syllable:
-			words = append(words, " "+text[start:i]...)
-		case previous != separator:
-			words = append(words, " <"+strings.ToLower(text[start:i])+">"...)
-		}
-		start, previous = i, current
-	}
-	return strings.TrimPrefix(string(words), " ")
-}
-
-// eachTerm calls visit for the terms of a searchable text. A query needs a single syllable only if
-// it is a word by itself, such as 책 (book). A listing needs everySyllable, so that 책 finds 동화책.
-func eachTerm(text string, everySyllable bool, visit func(term string)) {
-	for word := range strings.FieldsSeq(text) {
-		if word[0] == '<' || utf8.RuneCountInString(word) == 1 {
-			visit(word)
-			continue
-		}
-		previous := 0
-		for i, r := range word {
-			end := i + utf8.RuneLen(r)
-			if i > 0 {
-				visit(word[previous:end])
+	for i, r := range raw {
+		current := classOf(r, raw, i)
+		if current != previous && previous != separator {
+			word := strings.Map(removeAccent, raw[start:i])
+			if isDigit(word, 0) && isDigit(letters.String(), letters.Len()-1) {
+				letters.WriteByte(' ') // Otherwise 24 would find 2.4.
+				gaps = append(gaps, plainGap)
 			}
-			if everySyllable {
-				visit(word[i:end])
+			letters.WriteString(word)
+			gaps = append(gaps, make([]byte, len(word))...)
+			gaps[letters.Len()] = plainGap
+			if word != raw[start:i] {
+				gaps[letters.Len()] = gapAfterAccent
 			}
-			previous = i
+			words++
+		}
+		if current != previous {
+			start, previous = i, current
 		}
 	}
+	return text{letters.String(), string(gaps), words}
 }
 
-// asPrefix returns a searchable text without the end of its last word, so that "<book" is part of
-// "<bookcase>". Numbers and single letters must match exactly, or 24 would find 240, and usb-c would
-// find a USB cable.
-func asPrefix(text string) string {
-	word := text[strings.LastIndexByte(text, ' ')+1:]
-	if !strings.HasSuffix(word, ">") || utf8.RuneCountInString(word) < len("<ab>") {
-		return text
-	}
-	if '0' <= word[1] && word[1] <= '9' {
-		return text
-	}
-	return strings.TrimSuffix(text, ">")
-}
-
-// keysOf returns a word's first two and four letters. For a shorter word, both keys are equal, and
-// for a term that must match exactly, both are that term.
-func keysOf(term string) (short, long string) {
-	if asPrefix(term) == term {
-		return term, term
-	}
-	count := 0
-	for i := range term {
-		switch count {
-		case len("<bo"):
-			short = term[:i]
-		case len("<book"):
-			return short, term[:i]
-		}
+// keysOf returns the first two and four letters. If there are fewer than four, both keys are equal.
+func keysOf(letters string) (short, long string) {
+	short, count := letters, 0
+	for i, r := range letters {
 		count++
+		switch end := i + utf8.RuneLen(r); count {
+		case 2:
+			short = letters[:end]
+		case 4:
+			return short, letters[:end]
+		}
 	}
 	return short, short
+}
+
+// A form is one way in which a listing can have a part of a query.
+type form struct {
+	text
+	isTyped    bool   // unlike a plural or a singular that the user did not type
+	isPrefix   bool   // so that book finds "bookcase"
+	joinedWord string // see joinForm
+}
+
+// joinForm returns the form in which two parts share a word, as "iphone 8" does in "iPhone8". It
+// matches only with exactly this spacing, so that the word can be its key.
+func joinForm(first, second string) form {
+	t, joint := searchable(first+" "+second), len(searchable(first).letters)
+	t.gaps = t.gaps[:joint] + string(rune(noGap)) + t.gaps[joint+1:]
+	return form{text: t, joinedWord: t.wordAt(joint)}
+}
+
+var (
+	// endings pairs the end of an English singular with the end of its plural.
+	endings = [][2]string{{"", "s"}, {"s", "ses"}, {"x", "xes"}, {"ch", "ches"}, {"sh", "shes"},
+		{"y", "ies"}, {"lf", "lves"}, {"ife", "ives"}}
+	plural = regexp.MustCompile(`[a-z][a-rt-wyz]s$`) // unlike 6s, 3ds, xs or dress
+)
+
+// inflect returns what could be the plural or the singular of a part. Some results are no words.
+func inflect(part string) (others []string) {
+	part = strings.TrimRightFunc(strings.Map(removeAccent, strings.ToLower(part)), unicode.IsPunct)
+	for _, pair := range endings {
+		if stem, found := strings.CutSuffix(part, pair[0]); found && plural.MatchString(stem+pair[1]) {
+			others = append(others, stem+pair[1])
+		}
+		if stem, found := strings.CutSuffix(part, pair[1]); found && plural.MatchString(part) {
+			others = append(others, stem+pair[0])
+		}
+	}
+	return others
+}
+
+// fit tells whether the form's letters, which t has at start, are a match, and an exact one.
+func (f *form) fit(t *text, start int) (isMatch, isExact bool) {
+	end := start + len(f.letters)
+	first, firstSize := utf8.DecodeRuneInString(f.letters)
+	last, lastSize := utf8.DecodeLastRuneInString(f.letters)
+	if t.gaps[start+1:end] == f.gaps[1:len(f.letters)] {
+		isMatch = (t.hasGap(start) || isSyllable(first)) &&
+			(t.hasGap(end) || f.isPrefix || isSyllable(last))
+		isSameEnd := t.gaps[end] == f.gaps[len(f.letters)] || isSyllable(last)
+		return isMatch, isMatch && f.isTyped && isSameEnd
+	}
+	// With other spacing, a match needs entire words, or two syllables of each. Otherwise 책상 (desk)
+	// would find 책 상태 (the book's condition).
+	starts := t.hasGap(start) || isSyllable(first) && !t.hasGap(start+firstSize)
+	ends := t.hasGap(end) || isSyllable(last) && !t.hasGap(end-lastSize)
+	return starts && ends && f.joinedWord == "", false
+}
+
+// A term has the forms of one part of a query, the typed one first. A listing needs one of them.
+// Most parts are one word, but "t-shirt" and "270mm" are two that must be adjacent.
+type term []form
+
+// count returns the matches of the first form that t has, and whether one of them is exact.
+func (forms term) count(t *text) (matches float64, hasExact bool) {
+	for i := 0; i < len(forms) && matches == 0; i++ {
+		for start := 0; ; start++ {
+			skipped := strings.Index(t.letters[start:], forms[i].letters)
+			if skipped < 0 {
+				break
+			}
+			start += skipped
+			if isMatch, isExact := forms[i].fit(t, start); isMatch {
+				matches++
+				hasExact = hasExact || isExact
+			}
+		}
+	}
+	return matches, hasExact
 }
 
 // A hash stands for a key in the index. It is faster, and does not keep a deleted text in memory.
@@ -276,60 +387,81 @@ var (
 	digits = regexp.MustCompile(`\d+`)
 )
 
-// countWords counts 270mm once.
-func countWords(q string) int {
-	return len(strings.Fields(searchable(digits.ReplaceAllString(normalize(q), "0"))))
-}
-
-// noWord is a phrase that no searchable text contains.
-const noWord = "<>"
-
-// parseQuery returns the searchable phrases that a listing must all contain. Most phrases are one
-// word, but "t-shirt" and "270mm" are two that must be adjacent.
-func parseQuery(q string) ([]string, error) {
-	if len(q) > maxQueryBytes || countWords(q) > maxQueryWords {
+// parseQuery returns the terms that a listing must all have.
+func parseQuery(q string) ([]term, error) {
+	counted := digits.ReplaceAllString(normalize(q), "0") // 270mm counts as one word.
+	if len(q) > maxQueryBytes || searchable(counted).words > maxQueryWords {
 		return nil, fmt.Errorf("the limit is %d bytes and %d words", maxQueryBytes, maxQueryWords)
 	}
-	var phrases []string
+	if !utf8.ValidString(q) {
+		return nil, fmt.Errorf("%q is not UTF-8", q)
+	}
+	var parts []string
 	for _, part := range queryPart.FindAllString(normalize(q), -1) {
 		// A digit takes the place of each size or shape, so that -ㄱ자 is still an operator.
 		if unsupported.MatchString(sizeOrShape.ReplaceAllString(part, "0")) {
 			return nil, fmt.Errorf("%q is not supported; use plain words", part)
 		}
-		if phrase := searchable(part); phrase != "" {
-			phrases = append(phrases, phrase)
+		if searchable(part).letters != "" {
+			parts = append(parts, part)
 		}
 	}
-	if !utf8.ValidString(q) {
-		return nil, fmt.Errorf("%q is not UTF-8", q)
+	if len(parts) == 0 && strings.TrimSpace(q) != "" {
+		return []term{nil}, nil // Without a term, "???" would find everything.
 	}
-	if len(phrases) == 0 && strings.TrimSpace(q) != "" {
-		return []string{noWord}, nil // Without a phrase, "???" would find everything.
+	return termsOf(parts), nil
+}
+
+func termsOf(parts []string) []term {
+	terms := make([]term, len(parts))
+	for i, part := range parts {
+		typed := form{text: searchable(part), isTyped: true}
+		// Numbers and single letters are no prefix, or 24 would find 240, and usb-c a USB cable.
+		last := typed.wordAt(len(typed.letters) - 1)
+		typed.isPrefix = !isDigit(last, 0) && utf8.RuneCountInString(last) > 1
+		terms[i] = term{typed}
+
+		others := inflect(part)
+		for _, other := range others {
+			terms[i] = append(terms[i], form{text: searchable(other)})
+		}
+		if i == 0 {
+			continue
+		}
+		for _, spelling := range append(others, part) {
+			joined := joinForm(parts[i-1], spelling)
+			terms[i-1] = append(terms[i-1], joined)
+			terms[i] = append(terms[i], joined)
+		}
 	}
-	return phrases, nil
+	return terms
 }
 
 // A listing is a document in the index. Never modify one after link, because handlers read it after
 // unlocking.
 type listing struct {
 	document
-	text   string // the searchable title and body
-	length int    // the number of words in text
-	serial int    // higher for a later write
+	text   text // the title and the body
+	serial int  // higher for a later write
 }
 
-// eachKey calls visit for a listing's keys, which can repeat. They include each entire word, because
-// BM25 needs the number of listings that have it.
+// eachKey calls visit for a listing's keys, which can repeat. Each place at which a match can start
+// has some.
 func (l *listing) eachKey(visit func(hash)) {
 	visit(hashOf(everyListing))
 	visit(hashOf("@" + l.Seller))
-	eachTerm(l.text, true, func(term string) {
-		visit(hashOf(term))
-		if short, long := keysOf(term); short != term {
+	for i, r := range l.text.letters {
+		if isSyllable(r) {
+			bigram, _ := keysOf(l.text.letters[i:])
+			visit(hashOf(bigram))
+			visit(hashOf(bigram[:utf8.RuneLen(r)]))
+		} else if l.text.hasGap(i) {
+			short, long := keysOf(l.text.letters[i:])
 			visit(hashOf(short))
 			visit(hashOf(long))
+			visit(hashOf(l.text.wordAt(i)))
 		}
-	})
+	}
 }
 
 func compareSerial(l *listing, serial int) int { return cmp.Compare(l.serial, serial) }
@@ -396,14 +528,11 @@ func (x *index) linkAll() {
 
 // link completes a new listing, and makes it searchable.
 func (x *index) link(l *listing) {
-	title := searchable(l.Title)
-	l.text = title + "\n" + title + "\n" + searchable(l.Body) // A word in the title counts twice.
-	for range strings.FieldsSeq(l.text) {
-		l.length++
-	}
+	title, body := searchable(l.Title), searchable(l.Body)
+	l.text = title.followedBy(title).followedBy(body) // A word in the title counts twice.
 	l.Version = l.digest()
 	l.Seller = sellerOf(l.ID)
-	x.totalLength += l.length
+	x.totalLength += l.text.words
 	x.sizes[l.Seller] += l.size()
 
 	if x.regions[l.Region] == nil {
@@ -419,7 +548,7 @@ func (x *index) link(l *listing) {
 }
 
 func (x *index) unlink(l *listing) {
-	x.totalLength -= l.length
+	x.totalLength -= l.text.words
 	x.sizes[l.Seller] -= l.size()
 
 	region := x.regions[l.Region]
@@ -454,8 +583,9 @@ type hit struct {
 
 // A query is a search without its page. Its regions and its seller can be empty, for any.
 type query struct {
-	phrases, regions []string
-	seller, order    string
+	terms         []term
+	regions       []string
+	seller, order string
 }
 
 // compare sorts the hits, the best or the newest first.
@@ -472,10 +602,25 @@ func (q query) compare(a, b hit) int {
 // A scan has all that a query needs from the index, so a slow one blocks no one while it runs.
 type scan struct {
 	query
-	candidates    [][]*listing // for each region: the listings of its rarest key
-	terms         []string
-	rarities      []float64 // for each term
+	candidates    [][]*listing // each of one key in one region, so they can overlap
+	rarities      []float64    // for each term
 	averageLength float64
+}
+
+// rarestKey returns the key of a form that the fewest listings have.
+func (x *index) rarestKey(f form) hash {
+	if f.joinedWord != "" {
+		return hashOf(f.joinedWord)
+	}
+	var keys []hash
+	for i, r := range f.letters {
+		if bigram, long := keysOf(f.letters[i:]); isSyllable(r) {
+			keys = append(keys, hashOf(bigram))
+		} else if i == 0 { // In a listing, a later word may lack the gap before it.
+			keys = append(keys, hashOf(long))
+		}
+	}
+	return slices.MinFunc(keys, func(a, b hash) int { return x.listingsWith[a] - x.listingsWith[b] })
 }
 
 // prepare returns the scan for a query. It reads no listing, so it is quick. Subtract the scan from
@@ -484,18 +629,23 @@ func (x *index) prepare(q query) scan {
 	x.scans.Add(1)
 	total := float64(len(x.listings))
 	s := scan{query: q, averageLength: float64(x.totalLength) / total}
-	text := strings.Join(q.phrases, " ")
-	eachTerm(text, false, func(term string) { s.terms = append(s.terms, term) })
-	slices.Sort(s.terms)
-	s.terms = slices.Compact(s.terms)
-	var keys []hash
+	choices := [][]hash{{hashOf(everyListing)}} // A match has at least one key of each choice.
 	if q.seller != "" {
-		keys = append(keys, hashOf("@"+q.seller))
+		choices = append(choices, []hash{hashOf("@" + q.seller)})
 	}
-	for _, term := range s.terms {
-		_, key := keysOf(term)
-		keys = append(keys, hashOf(key))
-		withTerm := float64(x.listingsWith[hashOf(term)])
+	s.terms = make([]term, len(q.terms)) // without the forms that no listing has
+	for i, t := range q.terms {
+		var keys []hash
+		var withTerm float64
+		for _, f := range t {
+			if key := x.rarestKey(f); x.listingsWith[key] > 0 {
+				s.terms[i] = append(s.terms[i], f)
+				keys = append(keys, key)
+				withTerm = cmp.Or(withTerm, float64(x.listingsWith[key]))
+			}
+		}
+		slices.Sort(keys)
+		choices = append(choices, slices.Compact(keys))
 		s.rarities = append(s.rarities, math.Log(1+(total-withTerm+0.5)/(withTerm+0.5)))
 	}
 
@@ -503,26 +653,28 @@ func (x *index) prepare(q query) scan {
 		q.regions = slices.Collect(maps.Keys(x.regions))
 	}
 	for _, name := range q.regions {
-		region := x.regions[name]
-		rarest := region[hashOf(everyListing)]
-		for _, key := range keys {
-			if len(region[key]) < len(rarest) {
-				rarest = region[key]
-			}
-		}
-		s.candidates = append(s.candidates, rarest)
+		s.candidates = append(s.candidates, x.regions[name].shortest(choices)...)
 	}
 	return s
 }
 
-// run returns up to limit listings that contain all phrases. If last is not nil, it starts after that
+// shortest returns the lists of the choice whose keys have the fewest listings.
+func (p postings) shortest(choices [][]hash) (lists [][]*listing) {
+	size := func(keys []hash) (sum int) {
+		for _, key := range keys {
+			sum += len(p[key])
+		}
+		return sum
+	}
+	for _, key := range slices.MinFunc(choices, func(a, b []hash) int { return size(a) - size(b) }) {
+		lists = append(lists, p[key])
+	}
+	return lists
+}
+
+// run returns up to limit listings that have all terms. If last is not nil, it starts after that
 // hit, even if its listing has been deleted.
 func (s scan) run(last *hit, limit int) []hit {
-	var prefixes []string
-	for _, phrase := range s.phrases {
-		prefixes = append(prefixes, asPrefix(phrase))
-	}
-
 	hits := []hit{} // the first ones so far, in order
 	for _, candidates := range s.candidates {
 		if s.order == "newest" && last != nil {
@@ -532,53 +684,52 @@ func (s scan) run(last *hit, limit int) []hit {
 		for _, l := range slices.Backward(candidates) {
 			isFull := len(hits) == limit
 			if s.order == "newest" && isFull && l.serial < hits[limit-1].serial {
-				break // The rest of this region is even older.
+				break // The rest of this list is even older.
 			}
 			if s.seller != "" && l.Seller != s.seller {
 				continue
 			}
 			// Only the text can decide: "자전 충전거치대" has both bigrams of 자전거, but not the word.
-			isMissing := func(prefix string) bool { return !strings.Contains(l.text, prefix) }
-			if slices.ContainsFunc(prefixes, isMissing) {
+			score, isMatch := s.score(l)
+			if !isMatch {
 				continue
 			}
-			h := hit{&l.document, s.score(l), l.serial}
+			h := hit{&l.document, score, l.serial}
 			if last != nil && s.compare(h, *last) <= 0 {
 				continue // It belongs to an earlier page.
 			}
 			if isFull && s.compare(h, hits[limit-1]) > 0 {
 				continue // It belongs to a later page.
 			}
-			i, _ := slices.BinarySearchFunc(hits, h, s.compare)
-			hits = slices.Insert(hits, i, h)
-			hits = hits[:min(limit, len(hits))]
+			if i, isRepeated := slices.BinarySearchFunc(hits, h, s.compare); !isRepeated {
+				hits = slices.Insert(hits, i, h)
+				hits = hits[:min(limit, len(hits))]
+			}
 		}
 	}
 	return hits
 }
 
 // score returns BM25, which favors rare terms, repeated terms and short listings. It adds a bonus for
-// each word that matches exactly, so that those listings rank above matches of a prefix.
-func (s scan) score(l *listing) float64 {
+// each term that matches exactly, so that those listings rank above the other matches.
+func (s *scan) score(l *listing) (score float64, isMatch bool) {
 	const k1 = 1.2 // how much repeating a term helps
 	const b = 0.75 // how much a long text hurts
-	relativeLength := float64(l.length) / s.averageLength
+	relativeLength := float64(l.text.words) / s.averageLength
 
-	var score, highestScore, exactWords float64
-	for i, term := range s.terms {
-		prefix := asPrefix(term)
-		if prefix != term && strings.Contains(l.text, term) {
-			exactWords++
-			prefix = term
+	var highestScore, exactTerms float64
+	for i, t := range s.terms {
+		count, isExact := t.count(&l.text)
+		if count == 0 {
+			return 0, false
 		}
-		// A long query over long listings would take seconds, so the terms share maxScanBytes.
-		// The title comes first in the text, and a hit has each term at least once.
-		scanned := l.text[:min(len(l.text), maxScanBytes/len(s.terms))]
-		count := float64(max(1, strings.Count(scanned, prefix)))
+		if isExact {
+			exactTerms++
+		}
 		score += s.rarities[i] * count * (k1 + 1) / (count + k1*(1-b+b*relativeLength))
 		highestScore += s.rarities[i] * (k1 + 1)
 	}
-	return score + exactWords*highestScore
+	return score + exactTerms*highestScore, true
 }
 
 var errUnknown = serve.Errorf(404, "unknown", "no such listing")
@@ -624,7 +775,7 @@ type cursor struct {
 
 // checksum identifies a query, so that a cursor works only with the search that returned it.
 func (q query) checksum() uint32 {
-	return crc32.ChecksumIEEE(fmt.Append(nil, q.phrases, q.regions, q.order, q.seller))
+	return crc32.ChecksumIEEE(fmt.Append(nil, q.terms, q.regions, q.order, q.seller))
 }
 
 // parseCursor returns the last hit of the previous page, or nil for an empty cursor. It fails if the
@@ -641,7 +792,7 @@ func (q query) parseCursor(text string, version int) (*hit, error) {
 	if err != nil || c.Search != q.checksum() {
 		return nil, serve.Errorf(400, "cursor-invalid", "cursor must be a next from the same search")
 	}
-	isByScore := q.order != "newest" && len(q.phrases) > 0
+	isByScore := q.order != "newest" && len(q.terms) > 0
 	if isByScore && c.Version != version {
 		return nil, serve.Errorf(410, "cursor-forgotten", "a write has changed the scores; start again")
 	}
@@ -743,7 +894,7 @@ func (s *service) search(w http.ResponseWriter, r *http.Request, user string) er
 	if err != nil {
 		return err
 	}
-	phrases, err := parseQuery(r.FormValue("q"))
+	terms, err := parseQuery(r.FormValue("q"))
 	if err != nil {
 		return serve.Errorf(400, "query-invalid", "q: %v", err)
 	}
@@ -755,7 +906,7 @@ func (s *service) search(w http.ResponseWriter, r *http.Request, user string) er
 	slices.Sort(regions)
 	regions = slices.Compact(regions)
 
-	q := query{phrases, regions, r.FormValue("seller"), order}
+	q := query{terms, regions, r.FormValue("seller"), order}
 	hits, version, err := s.find(r.Context(), user, q, r.FormValue("cursor"), limit+1)
 	if err != nil {
 		return err

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"net/http"
@@ -62,7 +61,7 @@ func TestSearch(t *testing.T) {
 		{"자전거를", "bike"},
 		{"\u110c\u1161\u110c\u1165\u11ab\u1100\u1165", "bike helmet"}, // decomposed 자전거
 		{"CAFÉ", "lamp"},
-		{"cafe", ""},
+		{"cafe", "lamp"},
 		{"lamp", "lamp"},
 		{"1,000", "lamp"},
 		{"000,1", ""},
@@ -113,7 +112,7 @@ func TestWordIsFoundByItsBeginning(t *testing.T) {
 		c.want("PUT /documents/"+id, toJSON(t, d), 200, "")
 	}
 	for q, want := range map[string]string{
-		"book": "book case end", "BOOKC": "case", "bookcases": "", "boo": "case end book", "b": "",
+		"book": "book case end", "BOOKC": "case", "bookcases": "case", "boo": "case end book", "b": "",
 		"shelf boo": "end", "iphone": "phone", "ip": "phone", "iphone7": "phone", "iphone8": "",
 		"usb-ca": "phone", "usb-c": "", "us-cable": "", "6": "", "24": "", "grö": "phone",
 	} {
@@ -134,13 +133,7 @@ func TestOverlappingWordsAndReplacedListings(t *testing.T) {
 			id, title, _ := strings.Cut(listing, ":")
 			x.apply(change{ID: id, Document: &document{ID: id, Title: title}})
 		}
-		phrases, err := parseQuery(test.query)
-		must(t, err)
-		var ids []string
-		for _, h := range x.prepare(query{phrases: phrases}).run(nil, 10) {
-			ids = append(ids, h.Document.ID)
-		}
-		if got := strings.Join(ids, " "); got != test.want {
+		if got := strings.Join(findIDs(t, x, test.query), " "); got != test.want {
 			t.Errorf("%s: %q finds %q, want %q", name, test.query, got, test.want)
 		}
 
@@ -159,6 +152,95 @@ func emptyIndex() *index {
 	return x
 }
 
+func queryOf(t rapid.TB, q string) query {
+	terms, err := parseQuery(q)
+	must(t, err)
+	return query{terms: terms}
+}
+
+func findIDs(t rapid.TB, x *index, q string) (ids []string) {
+	for _, h := range x.prepare(queryOf(t, q)).run(nil, 100) {
+		ids = append(ids, h.Document.ID)
+	}
+	return ids
+}
+
+// indexTitles returns an index in which each title is also an ID.
+func indexTitles(titles ...string) *index {
+	x := emptyIndex()
+	for _, title := range titles {
+		x.apply(change{title, &document{ID: title, Title: title}})
+	}
+	return x
+}
+
+// Each spelling in a group finds the others.
+func TestSpellingsFindEachOther(t *testing.T) {
+	for _, group := range [][]string{
+		{"전기밥솥", "전기 밥솥"}, {"맥북프로충전기", "맥북 프로 충전기"}, {"아기옷", "아기 옷"},
+		{"iPhone8", "iphone 8"}, {"PS5", "ps 5", "PS-5"}, {"GalaxyS21", "galaxy s21"},
+		{"아이폰SE2", "아이폰 se 2"}, {"MacBook", "mac book", "mac books"}, {"4K", "4 k"},
+		{"cafe", "Café", "CAFE\u0301", "cafés"}, {"pho", "Phở"}, {"lodz", "Łódź"},
+		{"tshirt", "T-shirt", "t shirt", "T-shirts", "tshirts"}, {"mens", "Men's", "men’s"},
+		{"bike", "Bikes", "bikes?"}, {"toy", "toys"}, {"TV", "TVs"}, {"bus", "buses"},
+		{"box", "boxes"}, {"watch", "watches"}, {"dish", "dishes"}, {"dress", "dresses"},
+		{"battery", "batteries"}, {"shelf", "shelves"}, {"knife", "knives"},
+	} {
+		for _, q := range group {
+			for _, spelling := range group {
+				if title := "old " + spelling + " 팝니다"; findIDs(t, indexTitles(title), q) == nil {
+					t.Errorf("%q does not find %q", q, title)
+				}
+			}
+		}
+	}
+}
+
+func TestSpellingsThatMustNotMatch(t *testing.T) {
+	for q, titles := range map[string][]string{
+		"bus": {"bucket"}, "bikes": {"biker"}, "notes": {"not"}, "dress": {"dres"}, "ps": {"p"},
+		"24": {"240", "2.4", "2 4"}, "2 4": {"24"}, "6s": {"6", "6 silver"}, "6": {"6s", "iPhone6"},
+		"iphone6s": {"iPhone6", "iPhone 6"}, "iphone 6": {"iPhone6s", "iPhone 6s"}, "3ds": {"3D"},
+		"iphone 1": {"iPhone11"}, "iphonexs": {"iPhone X"}, "series-s": {"series"},
+		"asus": {"as used"}, "book": {"MacBook"}, "ab cd": {"a bcd"},
+		"책상": {"책 상태", "동화책 상"}, "건조기": {"건조 기능"}, "자전거": {"의자 전거"},
+	} {
+		// The last title has the query's keys in another region, so that the index cannot decide.
+		x := indexTitles(titles...)
+		x.apply(change{"far", &document{ID: "far", Title: q + " abcd", Region: "far"}})
+		if got := findIDs(t, x, q); !slices.Equal(got, []string{"far"}) {
+			t.Errorf("%q finds %q, want only itself", q, got)
+		}
+		s := x.prepare(queryOf(t, q))
+		for _, title := range titles {
+			if _, isMatch := s.score(x.listings[title]); isMatch {
+				t.Errorf("%q matches %q, but the index hides that", q, title)
+			}
+		}
+	}
+}
+
+// The exact title is long, and the other one repeats its word, so BM25 alone would prefer that.
+func TestExactSpellingRanksFirst(t *testing.T) {
+	for _, pair := range [][2]string{
+		{"전기밥솥", "전기 밥솥"}, {"iphone 8", "iPhone8"}, {"iphone8", "iPhone 8"},
+		{"cafe", "café"}, {"café", "cafe"}, {"tshirt", "T-shirt"}, {"t-shirt", "tshirt"},
+		{"mens", "men's"}, {"bikes", "bike"}, {"bike", "bikes"},
+	} {
+		want := []string{pair[0] + strings.Repeat(" old", 50), pair[1] + ", " + pair[1]}
+		if got := findIDs(t, indexTitles(want...), pair[0]); !slices.Equal(got, want) {
+			t.Errorf("%q finds %.20q, want %.20q", pair[0], got, want)
+		}
+	}
+}
+
+func TestOtherSpacingKeepsAParticle(t *testing.T) {
+	const title = "쿠쿠전기 밥솥을 팝니다"
+	if findIDs(t, indexTitles(title), "전기밥솥") == nil {
+		t.Errorf("전기밥솥 does not find %q", title)
+	}
+}
+
 // With fewer keys, a search would still be correct, but would read more listings.
 func TestSearchReadsTheListingsOfItsRarestKey(t *testing.T) {
 	x := emptyIndex()
@@ -172,32 +254,50 @@ func TestSearchReadsTheListingsOfItsRarestKey(t *testing.T) {
 		want      int
 	}{
 		{"", "", 5}, {"", "anna", 2}, {"boo", "", 3}, {"book", "", 2}, {"bookshelf", "", 2},
-		{"boo 270", "", 1}, {"a", "", 1}, {"전거", "", 2}, {"자전거", "", 1}, {"거", "", 2},
+		{"boo 270", "", 1}, {"a", "", 1}, {"book case", "", 1}, {"books", "", 2},
+		{"전거", "", 2}, {"자전거", "", 1}, {"거", "", 2},
 	} {
-		phrases, err := parseQuery(test.q)
-		must(t, err)
-		if got := x.prepare(query{phrases: phrases, seller: test.seller}).candidates[0]; len(got) != test.want {
+		q := queryOf(t, test.q)
+		q.seller = test.seller
+		if got := slices.Concat(x.prepare(q).candidates...); len(got) != test.want {
 			t.Errorf("%q of %q reads %d listings, want %d", test.q, test.seller, len(got), test.want)
 		}
 	}
 }
 
+const syllables = `\p{Hangul}\p{Han}\p{Hiragana}\p{Katakana}ー`
+
+var (
+	wordPattern   = regexp.MustCompile(`[` + syllables + `]+|([^\pZ\pP\pS\pC\x{FE0F}` + syllables + `]+)`)
+	numberPattern = regexp.MustCompile(`\d\d+`)
+)
+
+// naiveWords returns the words of a text, with their accents.
+func naiveWords(raw string) (words []string) {
+	for _, match := range wordPattern.FindAllStringSubmatch(strings.ToLower(normalize(raw)), -1) {
+		words = append(words, strings.Fields(numberPattern.ReplaceAllString(match[0], " $0 "))...)
+	}
+	return words
+}
+
 func TestSearchableMatchesPatterns(t *testing.T) {
-	const syllables = `\p{Hangul}\p{Han}\p{Hiragana}\p{Katakana}ー`
-	word := regexp.MustCompile(`[` + syllables + `]+|([^\pZ\pP\pS\pC\x{FE0F}` + syllables + `]+)`)
-	number := regexp.MustCompile(`\d\d+`)
-	check := func(text string) {
-		var words []string
-		for _, match := range word.FindAllStringSubmatch(normalize(text), -1) {
-			if match[1] == "" {
-				words = append(words, match[0])
+	check := func(raw string) {
+		want := text{gaps: "\x01"}
+		for _, word := range naiveWords(raw) {
+			plain, gap := strings.Map(removeAccent, word), "\x01"
+			if isDigit(plain, 0) && isDigit(want.letters, len(want.letters)-1) {
+				want.letters += " "
+				want.gaps += gap
 			}
-			for part := range strings.FieldsSeq(number.ReplaceAllString(match[1], " $0 ")) {
-				words = append(words, "<"+strings.ToLower(part)+">")
+			if plain != word {
+				gap = "\x02"
 			}
+			want.letters += plain
+			want.gaps = (want.gaps + strings.Repeat("\x00", len(plain)))[:len(want.letters)] + gap
+			want.words++
 		}
-		if got, want := searchable(text), strings.Join(words, " "); got != want {
-			t.Fatalf("searchable(%q) = %q, want %q", text, got, want)
+		if got := searchable(raw); got != want {
+			t.Fatalf("searchable(%q) = %#v, want %#v", raw, got, want)
 		}
 	}
 	for r := range rune(0x20100) {
@@ -241,7 +341,7 @@ func TestScanIgnoresLaterWrites(t *testing.T) {
 	for _, id := range []string{"a", "b", "c"} {
 		put(id)
 	}
-	prepared := x.prepare(query{phrases: []string{"<desk>"}})
+	prepared := x.prepare(queryOf(t, "desk"))
 	want := toJSON(t, prepared.run(nil, 10))
 	x.apply(change{ID: "c"})
 	put("d")
@@ -251,42 +351,95 @@ func TestScanIgnoresLaterWrites(t *testing.T) {
 	}
 }
 
-// The three letters give many words that share their keys, but not their beginning.
-func TestBeginningsMatchScan(t *testing.T) {
-	anyWords := rapid.SliceOfN(rapid.StringOfN(rapid.RuneFrom([]rune("aaaé")), 1, 6, -1), 1, 3)
-	rapid.Check(t, func(t *rapid.T) {
-		x, q := emptyIndex(), anyWords.Draw(t, "query")
-		q = slices.Compact(slices.Sorted(slices.Values(q)))
-		exactWords := map[string]int{} // by the ID of each match
-		for i := range 30 {
-			id, words := fmt.Sprint(i%25), anyWords.Draw(t, "title")
-			x.apply(change{ID: id, Document: &document{ID: id, Title: strings.Join(words, " ")}})
-			exactWords[id] = 0
-			for _, wanted := range q {
-				if slices.Contains(words, wanted) {
-					exactWords[id]++
-					continue
+// naiveMatch tries each run of a title's words for one part of a query. The run can also be the
+// part together with one of its neighbors.
+func naiveMatch(title string, parts []string, i int) (isMatch, isExact bool) {
+	plain := func(words []string, space string) string { // The space between digits always stays.
+		text := strings.Map(removeAccent, strings.Join(words, " "))
+		for range 2 {
+			text = digitSpace.ReplaceAllString(text, "$1,$2")
+		}
+		return strings.ReplaceAll(text, " ", space)
+	}
+	spellings := func(part string) []string { return append(inflect(part), part) }
+	typed, words := naiveWords(parts[i]), naiveWords(title)
+	last := typed[len(typed)-1]
+	isPrefix := len([]rune(last)) > 1 && !isDigit(last, 0)
+	for start := range words {
+		for end := start + 1; end <= len(words); end++ {
+			run := words[start:end]
+			isExact = isExact || slices.Equal(run, typed)
+			isMatch = isMatch || isPrefix && strings.HasPrefix(plain(run, " "), plain(typed, " "))
+			for _, spelling := range spellings(parts[i]) {
+				isMatch = isMatch || plain(run, "") == plain(naiveWords(spelling), "")
+			}
+			for second := max(i, 1); second <= i+1 && second < len(parts); second++ {
+				for _, spelling := range spellings(parts[second]) {
+					a, b := naiveWords(parts[second-1]), naiveWords(spelling)
+					isNumber := digitSpace.MatchString(a[len(a)-1] + " " + b[0])
+					isMatch = isMatch || !isNumber && plain(run, " ") == plain(a, " ")+plain(b, " ")
 				}
-				begins := func(word string) bool { return strings.HasPrefix(word, wanted) }
-				if len([]rune(wanted)) == 1 || !slices.ContainsFunc(words, begins) {
-					delete(exactWords, id)
+			}
+		}
+	}
+	return isMatch, isExact
+}
+
+var digitSpace = regexp.MustCompile(`(\d) (\d)`)
+
+// The few letters give many words that share their keys, but not their spelling.
+func TestLatinMatchesScan(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	anyWords := func(most int) (words []string) {
+		for range 1 + random.IntN(most) {
+			var word string
+			for range 1 + random.IntN(3) {
+				word += []string{"a", "a", "aa", "as", "s", "y", "ies", "1"}[random.IntN(8)]
+			}
+			words = append(words, word)
+		}
+		return words
+	}
+	for range 200 {
+		parts := anyWords(3)
+		parts = strings.Fields(strings.Replace(strings.Join(parts, " "), " ", "-", random.IntN(2)))
+		x, want := emptyIndex(), map[string]int{} // the exact terms of each match
+		for i := range 40 {
+			id, title := fmt.Sprint(i%35), strings.Join(anyWords(4), " ")
+			if i%2 == 0 { // The query with other spacing is much more likely to match.
+				title = strings.NewReplacer(" ", "", "-", "").Replace(strings.Join(parts, ""))
+				cut := random.IntN(len(title) + 1)
+				title = title[:cut] + " " + title[cut:] + []string{"", "s", " a", "a"}[random.IntN(4)]
+			}
+			// Another accent before a gap in a part counts as other spacing, which naiveMatch ignores.
+			if len(naiveWords(strings.Join(parts, " "))) == len(parts) && random.IntN(4) == 0 {
+				title = strings.Replace(title, "a", "á", 1)
+			}
+			x.apply(change{ID: id, Document: &document{ID: id, Title: title}})
+			want[id] = 0
+			for i := range parts {
+				isMatch, isExact := naiveMatch(title, parts, i)
+				if !isMatch {
+					delete(want, id)
 					break
 				}
+				if isExact {
+					want[id]++
+				}
 			}
 		}
-		phrases, err := parseQuery(strings.Join(q, " "))
-		must(t, err)
-		var got []int
-		for _, h := range x.prepare(query{phrases: phrases}).run(nil, 100) {
-			if _, isMatch := exactWords[h.Document.ID]; !isMatch {
-				t.Errorf("%q finds %q", q, h.Document.Title)
+
+		got := findIDs(t, x, strings.Join(parts, " "))
+		for id, l := range x.listings {
+			if _, isMatch := want[id]; isMatch != slices.Contains(got, id) {
+				t.Fatalf("%q finds %q = %t, want %t", parts, l.Title, !isMatch, isMatch)
 			}
-			got = slices.Insert(got, 0, exactWords[h.Document.ID])
 		}
-		if want := slices.Sorted(maps.Values(exactWords)); !slices.Equal(got, want) {
-			t.Errorf("from the last hit to the first, the exact words are %v, want %v", got, want)
+		isSorted := slices.IsSortedFunc(got, func(a, b string) int { return want[b] - want[a] })
+		if !isSorted || len(got) != len(want) {
+			t.Fatalf("%q finds %q, want each once, by their exact terms %v", parts, got, want)
 		}
-	})
+	}
 }
 
 func TestSeller(t *testing.T) {
@@ -355,17 +508,13 @@ func TestPlainQueryNeedsNoException(t *testing.T) {
 		if slices.ContainsFunc(parts, unsupported.MatchString) {
 			continue
 		}
-		var want []string
-		for _, part := range parts {
-			if phrase := searchable(part); phrase != "" {
-				want = append(want, phrase)
-			}
+		parts = slices.DeleteFunc(parts, func(part string) bool { return naiveWords(part) == nil })
+		want := termsOf(parts)
+		if len(parts) == 0 && strings.TrimSpace(q) != "" {
+			want = []term{nil}
 		}
-		if want == nil && strings.TrimSpace(q) != "" {
-			want = []string{noWord}
-		}
-		if got, err := parseQuery(q); !slices.Equal(got, want) {
-			t.Fatalf("parseQuery(%q) = %q, %v; want %q", q, got, err, want)
+		if got, err := parseQuery(q); !reflect.DeepEqual(got, want) {
+			t.Fatalf("parseQuery(%q) = %v, %v; want %v", q, got, err, want)
 		}
 	}
 }
@@ -599,6 +748,23 @@ func TestFailedWriteIsInvisible(t *testing.T) {
 	}
 }
 
+// hasSyllables reports whether a title has a word, perhaps with spaces. Next to such a space, a part
+// of one of the title's words needs two syllables.
+func hasSyllables(title, word string) bool {
+	pattern := regexp.MustCompile(`^` + strings.Join(strings.Split(word, ""), " *"))
+	title = " " + title + " "
+	for start := range title {
+		pieces := strings.Fields(pattern.FindString(title[start:]))
+		end := start + len(pattern.FindString(title[start:]))
+		fits := func(piece string, next byte) bool { return next == ' ' || len(piece) > len("책") }
+		if len(pieces) == 1 ||
+			len(pieces) > 1 && fits(pieces[0], title[start-1]) && fits(pieces[len(pieces)-1], title[end]) {
+			return true
+		}
+	}
+	return false
+}
+
 // The four syllables give many listings that have a query's bigrams, but not its word.
 func TestIndexMatchesScan(t *testing.T) {
 	anyRune, anyRegion := rapid.RuneFrom([]rune("자전거책 ")), rapid.SampledFrom([]string{"a", "b", "c"})
@@ -623,7 +789,7 @@ func TestIndexMatchesScan(t *testing.T) {
 				regions := rapid.SliceOfNDistinct(anyRegion, 0, 2, rapid.ID).Draw(t, "regions")
 				var want []string
 				for _, d := range newestFirst {
-					isMissing := func(word string) bool { return !strings.Contains(d.Title, word) }
+					isMissing := func(word string) bool { return !hasSyllables(d.Title, word) }
 					isInRegions := len(regions) == 0 || slices.Contains(regions, d.Region)
 					if isInRegions && !slices.ContainsFunc(words, isMissing) {
 						want = append(want, d.ID)
@@ -631,7 +797,7 @@ func TestIndexMatchesScan(t *testing.T) {
 				}
 				check := func(order string, limit int, options ...cmp.Option) {
 					var got []string
-					for _, hit := range x.prepare(query{words, regions, "", order}).run(nil, limit) {
+					for _, hit := range x.prepare(query{termsOf(words), regions, "", order}).run(nil, limit) {
 						got = append(got, hit.Document.ID)
 					}
 					if diff := cmp.Diff(want[:min(limit, len(want))], got, options...); diff != "" {
@@ -659,7 +825,7 @@ func TestScore(t *testing.T) {
 	// One of two listings has the term. It counts twice there, in a text of half the average length.
 	// The bonus for an exact word is the limit of that.
 	want := math.Log(2)*2*2.2/(2+1.2*(0.25+0.75*0.5)) + math.Log(2)*2.2
-	if got := x.prepare(query{phrases: []string{"<desk>"}}).run(nil, 1)[0].Score; math.Abs(got-want) > 1e-9 {
+	if got := x.prepare(queryOf(t, "desk")).run(nil, 1)[0].Score; math.Abs(got-want) > 1e-9 {
 		t.Errorf("the score is %v, want %v", got, want)
 	}
 }
@@ -671,25 +837,6 @@ func TestLongListingMatchesToItsEnd(t *testing.T) {
 	body := strings.Repeat("a ", 9000) + words
 	c.want("PUT /documents/a", `{"title":"a","region":"r","body":"`+body+`"}`, 200, "")
 	c.wantIDs("q="+url.QueryEscape(words), "a")
-}
-
-func TestScoreOfLongQueryIsBounded(t *testing.T) {
-	var word []rune
-	for i := range rune(160) {
-		word = append(word, '가'+i)
-	}
-	filler := strings.Repeat("책", 1000)
-	x := emptyIndex()
-	x.apply(change{"once", &document{ID: "once", Title: "a", Body: filler + string(word)}})
-	x.apply(change{"twice", &document{ID: "twice", Title: "a", Body: filler + string(word) + string(word)}})
-	for length, wantRepeatCounts := range map[int]bool{10: true, 160: false} {
-		s := x.prepare(query{phrases: []string{string(word[:length])}})
-		once, twice := s.score(x.listings["once"]), s.score(x.listings["twice"])
-		if once <= 0 || (twice > once) != wantRepeatCounts {
-			t.Errorf("%d syllables: the scores are %v and %v, want the repeat to count = %t",
-				length, once, twice, wantRepeatCounts)
-		}
-	}
 }
 
 func TestOnlyTheSameUserWaitsForASearch(t *testing.T) {
@@ -722,19 +869,19 @@ func TestPages(t *testing.T) {
 		s.index.apply(change{ID: id, Document: &d})
 	}
 	for _, test := range []struct {
-		phrases, regions []string
-		order            string
-		hasWrites        bool
+		words, regions []string
+		order          string
+		hasWrites      bool
 	}{
-		{[]string{"<desk>"}, nil, "relevance", false},
-		{[]string{"<old>"}, []string{"0", "1"}, "newest", true},
+		{[]string{"desk"}, nil, "relevance", false},
+		{[]string{"old"}, []string{"0", "1"}, "newest", true},
 		{nil, nil, "newest", true},
 		{nil, nil, "relevance", true},
 	} {
 		for n := range 200 {
 			put(fmt.Sprint("책 ", n))
 		}
-		q := query{test.phrases, test.regions, "", test.order}
+		q := query{termsOf(test.words), test.regions, "", test.order}
 		var got, want []string
 		for _, h := range s.index.prepare(q).run(nil, 1000) {
 			want = append(want, h.Document.ID)
@@ -743,7 +890,7 @@ func TestPages(t *testing.T) {
 		for next, hasNext := "", true; hasNext && len(got) < 1000; {
 			limit := 1 + random.IntN(9)
 			target := "/search?" + url.Values{
-				"q": test.phrases, "region": {strings.Join(test.regions, ",")}, "sort": {test.order},
+				"q": test.words, "region": {strings.Join(test.regions, ",")}, "sort": {test.order},
 				"limit": {fmt.Sprint(limit)}, "cursor": {next},
 			}.Encode()
 			w := httptest.NewRecorder()
