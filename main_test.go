@@ -20,9 +20,9 @@ func TestSpecsHaveTheRoutes(t *testing.T) {
 		if !strings.Contains(source, "serve.Route") {
 			continue // This service has its own server.
 		}
-		// Every service has /health, and a home page is not part of the API.
+		// Every service has /health. Metrics and a home page are not part of the API.
 		served := slices.DeleteFunc(findAll(`Pattern: +"(.*?)"`, source), func(route string) bool {
-			return route == "GET /health" || route == "GET /{$}"
+			return route == "GET /health" || route == "GET /metrics" || route == "GET /{$}"
 		})
 		var documented []string
 		var path string
