@@ -6,10 +6,10 @@
 // so its keys are syllables and bigrams, which are pairs of adjacent syllables. People space words
 // in different ways, so a key continues into the next word:
 //
-//	listing  T-shirt                              ts tshi sh shir, and each word
-//	query    tshirt                               tshi
+//	listing  T-shirt                             ts tshi sh shir, and each word
+//	query    tshirt                              tshi
 //	listing  전기 자전거를 ("electric bicycle")  전기 기자 자전 전거 거를, and each syllable
-//	query    자전거 ("bicycle")                   자전 전거 거
+//	query    자전거 ("bicycle")                  자전 전거 거
 //
 // Each word of a query has several forms, such as bike and bikes. The invariant is that a listing
 // with a form has all keys of that form. A search therefore reads only the listings of the rarest
@@ -160,13 +160,15 @@ const (
 	letter          // or a single digit, because 6s is not 6
 )
 
-func isDigit(text string, i int) bool {
+func isDigit[T string | []byte](text T, i int) bool {
 	return i >= 0 && i < len(text) && '0' <= text[i] && text[i] <= '9'
 }
 
 func isSyllable(r rune) bool {
-	return r > unicode.MaxASCII && // The tables are slow.
-		(r == 'ー' || unicode.In(r, unicode.Hangul, unicode.Han, unicode.Hiragana, unicode.Katakana))
+	if r <= unicode.MaxASCII || '가' <= r && r <= '힣' { // The tables are slow.
+		return r >= '가'
+	}
+	return r == 'ー' || unicode.In(r, unicode.Hangul, unicode.Han, unicode.Hiragana, unicode.Katakana)
 }
 
 // classOf returns the class of the character r at text[i].
@@ -246,34 +248,43 @@ func (t text) followedBy(next text) text {
 // searchable returns the words of a title, a body or a query.
 func searchable(raw string) text {
 	raw = strings.ToLower(normalize(raw)) + " "
-	var letters strings.Builder
-	gaps, words := []byte{plainGap}, 0
-	start, previous := 0, separator
+	letters, gaps := make([]byte, 0, len(raw)), make([]byte, 1, len(raw))
+	gaps[0] = plainGap
+	add := func(word string, gapAfter byte) {
+		letters = append(letters, word...)
+		gaps = append(gaps, make([]byte, len(word))...)
+		gaps[len(letters)] = gapAfter
+	}
+
+	words, start, previous := 0, 0, separator
 	for i, r := range raw {
 		current := classOf(r, raw, i)
-		if current != previous && previous != separator {
-			word := strings.Map(removeAccent, raw[start:i])
-			if isDigit(word, 0) && isDigit(letters.String(), letters.Len()-1) {
-				letters.WriteByte(' ') // Otherwise 24 would find 2.4.
-				gaps = append(gaps, plainGap)
+		if current == previous {
+			continue
+		}
+		if previous != separator {
+			if isDigit(raw, start) && isDigit(letters, len(letters)-1) {
+				add(" ", plainGap) // Otherwise 24 would find 2.4.
 			}
-			letters.WriteString(word)
-			gaps = append(gaps, make([]byte, len(word))...)
-			gaps[letters.Len()] = plainGap
-			if word != raw[start:i] {
-				gaps[letters.Len()] = gapAfterAccent
+			if plain := strings.Map(removeAccent, raw[start:i]); plain == raw[start:i] {
+				add(plain, plainGap)
+			} else {
+				add(plain, gapAfterAccent)
 			}
 			words++
 		}
-		if current != previous {
-			start, previous = i, current
-		}
+		start, previous = i, current
 	}
-	return text{letters.String(), string(gaps), words}
+	return text{string(letters), string(gaps), words}
 }
 
-// keysOf returns the first two and four letters. If there are fewer than four, both keys are equal.
-func keysOf(letters string) (short, long string) {
+// keysAt returns the two and the four letters that start at the byte start. If there are fewer than
+// four, both keys are equal. For a number, which matches only as a whole, both are that number.
+func (t text) keysAt(start int) (short, long string) {
+	letters := t.letters[start:]
+	if isDigit(letters, 0) && isDigit(letters, 1) {
+		return t.wordAt(start), t.wordAt(start)
+	}
 	short, count := letters, 0
 	for i, r := range letters {
 		count++
@@ -290,17 +301,17 @@ func keysOf(letters string) (short, long string) {
 // A form is one way in which a listing can have a part of a query.
 type form struct {
 	text
-	isTyped    bool   // unlike a plural or a singular that the user did not type
-	isPrefix   bool   // so that book finds "bookcase"
-	joinedWord string // see joinForm
+	isTyped  bool   // unlike the forms that termsOf derives
+	isPrefix bool   // so that book finds "bookcase"
+	wordKey  string // If it is set, the spacing must be the same, so this word is the form's key.
 }
 
-// joinForm returns the form in which two parts share a word, as "iphone 8" does in "iPhone8". It
-// matches only with exactly this spacing, so that the word can be its key.
-func joinForm(first, second string) form {
-	t, joint := searchable(first+" "+second), len(searchable(first).letters)
-	t.gaps = t.gaps[:joint] + string(rune(noGap)) + t.gaps[joint+1:]
-	return form{text: t, joinedWord: t.wordAt(joint)}
+// joinForm returns the form in which two parts share a word, as "iphone 8" does in "iPhone8".
+func joinForm(first, second text) form {
+	joint := len(first.letters)
+	t := text{letters: first.letters + second.letters}
+	t.gaps = first.gaps[:joint] + string(rune(noGap)) + second.gaps[1:]
+	return form{text: t, wordKey: t.wordAt(joint)}
 }
 
 var (
@@ -324,22 +335,23 @@ func inflect(part string) (others []string) {
 	return others
 }
 
-// fit tells whether the form's letters, which t has at start, are a match, and an exact one.
+// fit reports whether the form's letters, which t has at start, are a match, and an exact one.
 func (f *form) fit(t *text, start int) (isMatch, isExact bool) {
 	end := start + len(f.letters)
 	first, firstSize := utf8.DecodeRuneInString(f.letters)
+	if !t.hasGap(start) && !isSyllable(first) {
+		return false, false
+	}
 	last, lastSize := utf8.DecodeLastRuneInString(f.letters)
 	if t.gaps[start+1:end] == f.gaps[1:len(f.letters)] {
-		isMatch = (t.hasGap(start) || isSyllable(first)) &&
-			(t.hasGap(end) || f.isPrefix || isSyllable(last))
 		isSameEnd := t.gaps[end] == f.gaps[len(f.letters)] || isSyllable(last)
-		return isMatch, isMatch && f.isTyped && isSameEnd
+		return isSameEnd || t.hasGap(end) || f.isPrefix, isSameEnd && f.isTyped
 	}
 	// With other spacing, a match needs entire words, or two syllables of each. Otherwise 책상 (desk)
 	// would find 책 상태 (the book's condition).
-	starts := t.hasGap(start) || isSyllable(first) && !t.hasGap(start+firstSize)
-	ends := t.hasGap(end) || isSyllable(last) && !t.hasGap(end-lastSize)
-	return starts && ends && f.joinedWord == "", false
+	startFits := t.hasGap(start) || !t.hasGap(start+firstSize)
+	endFits := t.hasGap(end) || isSyllable(last) && !t.hasGap(end-lastSize)
+	return startFits && endFits && f.wordKey == "", false
 }
 
 // A term has the forms of one part of a query, the typed one first. A listing needs one of them.
@@ -348,10 +360,15 @@ type term []form
 
 // count returns the matches of the first form that t has, and whether one of them is exact.
 func (forms term) count(t *text) (matches float64, hasExact bool) {
+	lacksFirst := false
 	for i := 0; i < len(forms) && matches == 0; i++ {
+		if lacksFirst && strings.HasPrefix(forms[i].letters, forms[0].letters) {
+			continue // A text without bike has no bikes.
+		}
 		for start := 0; ; start++ {
 			skipped := strings.Index(t.letters[start:], forms[i].letters)
 			if skipped < 0 {
+				lacksFirst = lacksFirst || i == 0 && start == 0
 				break
 			}
 			start += skipped
@@ -412,6 +429,7 @@ func parseQuery(q string) ([]term, error) {
 	return termsOf(parts), nil
 }
 
+// termsOf gives each part its forms, including those that it shares with the previous part.
 func termsOf(parts []string) []term {
 	terms := make([]term, len(parts))
 	for i, part := range parts {
@@ -421,15 +439,21 @@ func termsOf(parts []string) []term {
 		typed.isPrefix = !isDigit(last, 0) && utf8.RuneCountInString(last) > 1
 		terms[i] = term{typed}
 
-		others := inflect(part)
-		for _, other := range others {
-			terms[i] = append(terms[i], form{text: searchable(other)})
+		for _, other := range inflect(part) {
+			f := form{text: searchable(other)}
+			if len(f.letters) < 4 { // Otherwise "toys" would read all listings with the key "to".
+				f.wordKey = f.wordAt(0)
+			}
+			terms[i] = append(terms[i], f)
 		}
-		if i == 0 {
-			continue
+	}
+	for i := 1; i < len(terms); i++ {
+		previous := terms[i-1][0].text
+		if isDigit(previous.letters, len(previous.letters)-1) && isDigit(terms[i][0].letters, 0) {
+			continue // "2 4" is not 24.
 		}
-		for _, spelling := range append(others, part) {
-			joined := joinForm(parts[i-1], spelling)
+		for _, f := range terms[i] {
+			joined := joinForm(previous, f.text)
 			terms[i-1] = append(terms[i-1], joined)
 			terms[i] = append(terms[i], joined)
 		}
@@ -445,18 +469,17 @@ type listing struct {
 	serial int  // higher for a later write
 }
 
-// eachKey calls visit for a listing's keys, which can repeat. Each place at which a match can start
-// has some.
+// eachKey calls visit with the keys of each place at which a match can start. They can repeat.
 func (l *listing) eachKey(visit func(hash)) {
 	visit(hashOf(everyListing))
 	visit(hashOf("@" + l.Seller))
 	for i, r := range l.text.letters {
 		if isSyllable(r) {
-			bigram, _ := keysOf(l.text.letters[i:])
+			bigram, _ := l.text.keysAt(i)
 			visit(hashOf(bigram))
 			visit(hashOf(bigram[:utf8.RuneLen(r)]))
 		} else if l.text.hasGap(i) {
-			short, long := keysOf(l.text.letters[i:])
+			short, long := l.text.keysAt(i)
 			visit(hashOf(short))
 			visit(hashOf(long))
 			visit(hashOf(l.text.wordAt(i)))
@@ -609,12 +632,12 @@ type scan struct {
 
 // rarestKey returns the key of a form that the fewest listings have.
 func (x *index) rarestKey(f form) hash {
-	if f.joinedWord != "" {
-		return hashOf(f.joinedWord)
+	if f.wordKey != "" {
+		return hashOf(f.wordKey)
 	}
 	var keys []hash
 	for i, r := range f.letters {
-		if bigram, long := keysOf(f.letters[i:]); isSyllable(r) {
+		if bigram, long := f.keysAt(i); isSyllable(r) {
 			keys = append(keys, hashOf(bigram))
 		} else if i == 0 { // In a listing, a later word may lack the gap before it.
 			keys = append(keys, hashOf(long))

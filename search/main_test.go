@@ -202,7 +202,7 @@ func TestSpellingsThatMustNotMatch(t *testing.T) {
 		"24": {"240", "2.4", "2 4"}, "2 4": {"24"}, "6s": {"6", "6 silver"}, "6": {"6s", "iPhone6"},
 		"iphone6s": {"iPhone6", "iPhone 6"}, "iphone 6": {"iPhone6s", "iPhone 6s"}, "3ds": {"3D"},
 		"iphone 1": {"iPhone11"}, "iphonexs": {"iPhone X"}, "series-s": {"series"},
-		"asus": {"as used"}, "book": {"MacBook"}, "ab cd": {"a bcd"},
+		"asus": {"as used"}, "tvs": {"T.V."}, "book": {"MacBook"}, "ab cd": {"a bcd"},
 		"책상": {"책 상태", "동화책 상"}, "건조기": {"건조 기능"}, "자전거": {"의자 전거"},
 	} {
 		// The last title has the query's keys in another region, so that the index cannot decide.
@@ -254,7 +254,7 @@ func TestSearchReadsTheListingsOfItsRarestKey(t *testing.T) {
 		want      int
 	}{
 		{"", "", 5}, {"", "anna", 2}, {"boo", "", 3}, {"book", "", 2}, {"bookshelf", "", 2},
-		{"boo 270", "", 1}, {"a", "", 1}, {"book case", "", 1}, {"books", "", 2},
+		{"boo 270", "", 1}, {"a", "", 1}, {"book case", "", 1}, {"books", "", 2}, {"boos", "", 0}, {"27", "", 0},
 		{"전거", "", 2}, {"자전거", "", 1}, {"거", "", 2},
 	} {
 		q := queryOf(t, test.q)
@@ -285,7 +285,7 @@ func TestSearchableMatchesPatterns(t *testing.T) {
 		want := text{gaps: "\x01"}
 		for _, word := range naiveWords(raw) {
 			plain, gap := strings.Map(removeAccent, word), "\x01"
-			if isDigit(plain, 0) && isDigit(want.letters, len(want.letters)-1) {
+			if isDigit(word, 0) && isDigit(want.letters, len(want.letters)-1) {
 				want.letters += " "
 				want.gaps += gap
 			}
@@ -371,7 +371,11 @@ func naiveMatch(title string, parts []string, i int) (isMatch, isExact bool) {
 			isExact = isExact || slices.Equal(run, typed)
 			isMatch = isMatch || isPrefix && strings.HasPrefix(plain(run, " "), plain(typed, " "))
 			for _, spelling := range spellings(parts[i]) {
-				isMatch = isMatch || plain(run, "") == plain(naiveWords(spelling), "")
+				space := ""
+				if spelling != parts[i] && len(plain(naiveWords(spelling), "")) < 4 {
+					space = " "
+				}
+				isMatch = isMatch || plain(run, space) == plain(naiveWords(spelling), space)
 			}
 			for second := max(i, 1); second <= i+1 && second < len(parts); second++ {
 				for _, spelling := range spellings(parts[second]) {

@@ -93,8 +93,8 @@ func WriteMetrics(w http.ResponseWriter, _ *http.Request) error {
 	}
 	write("go_goroutines", "gauge", runtime.NumGoroutine(), "Goroutines that exist.")
 	write("go_memory_bytes", "gauge", memory.Sys-memory.HeapReleased, "Memory that Go holds.")
-	write("journal_syncs_total", "counter", m.dir.Syncs.Load(), "Batches written and synced.")
-	write("journal_written_bytes_total", "counter", m.dir.WrittenBytes.Load(), "Their bytes.")
+	write("journal_syncs_total", "counter", m.dir.Syncs.Load(), "Syncs of the journals.")
+	write("journal_written_bytes_total", "counter", m.dir.WrittenBytes.Load(), "Bytes appended.")
 	write("http_open_requests", "gauge", m.open.Load(), "Open requests, including streams.")
 
 	out.WriteString(MetricHeader("http_requests_total", "counter", "Finished requests."))
