@@ -158,8 +158,12 @@ func (a Access) WithAdmin(handle HandlerFunc) HandlerFunc {
 // WithOperator is like [Access.WithAdmin], but also admits anyone with the key.
 func (a Access) WithOperator(handle HandlerFunc) HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if a.Key.Check(r) == nil {
+		keyErr := a.Key.Check(r)
+		if keyErr == nil {
 			return handle(w, r)
+		}
+		if _, err := a.findUser(r); err != nil {
+			return keyErr // Its advice is the one that a monitor's operator needs.
 		}
 		return a.WithAdmin(handle)(w, r)
 	}
