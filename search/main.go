@@ -317,13 +317,16 @@ func joinForm(first, second text) form {
 var (
 	// endings pairs the end of an English singular with the end of its plural.
 	endings = [][2]string{{"", "s"}, {"s", "ses"}, {"x", "xes"}, {"ch", "ches"}, {"sh", "shes"},
-		{"y", "ies"}, {"lf", "lves"}, {"ife", "ives"}}
+		{"y", "ies"}, {"lf", "lves"}, {"ife", "ives"}, {"ato", "atoes"}}
 	plural = regexp.MustCompile(`[a-z][a-rt-wyz]s$`) // unlike 6s, 3ds, xs or dress
+
+	apostrophes = strings.NewReplacer("'s", "s", "’s", "s")
 )
 
 // inflect returns what could be the plural or the singular of a part. Some results are no words.
 func inflect(part string) (others []string) {
 	part = strings.TrimRightFunc(strings.Map(removeAccent, strings.ToLower(part)), unicode.IsPunct)
+	part = apostrophes.Replace(part) // so that women's finds "women", as womens does
 	for _, pair := range endings {
 		if stem, found := strings.CutSuffix(part, pair[0]); found && plural.MatchString(stem+pair[1]) {
 			others = append(others, stem+pair[1])

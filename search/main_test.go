@@ -181,10 +181,10 @@ func TestSpellingsFindEachOther(t *testing.T) {
 		{"iPhone8", "iphone 8"}, {"PS5", "ps 5", "PS-5"}, {"GalaxyS21", "galaxy s21"},
 		{"아이폰SE2", "아이폰 se 2"}, {"MacBook", "mac book", "mac books"}, {"4K", "4 k"},
 		{"cafe", "Café", "CAFE\u0301", "cafés"}, {"pho", "Phở"}, {"lodz", "Łódź"},
-		{"tshirt", "T-shirt", "t shirt", "T-shirts", "tshirts"}, {"mens", "Men's", "men’s"},
+		{"tshirt", "T-shirt", "t shirt", "T-shirts", "tshirts"}, {"mens", "Men's", "men’s", "men"},
 		{"bike", "Bikes", "bikes?"}, {"toy", "toys"}, {"TV", "TVs"}, {"bus", "buses"},
 		{"box", "boxes"}, {"watch", "watches"}, {"dish", "dishes"}, {"dress", "dresses"},
-		{"battery", "batteries"}, {"shelf", "shelves"}, {"knife", "knives"},
+		{"battery", "batteries"}, {"shelf", "shelves"}, {"knife", "knives"}, {"tomato", "tomatoes"},
 	} {
 		for _, q := range group {
 			for _, spelling := range group {
