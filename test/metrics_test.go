@@ -92,8 +92,8 @@ func TestPrometheusScrapesTheShopAndAService(t *testing.T) {
 	p.await(`journal_syncs_total{instance=~"search|geo"} == 1`, "instance", "search")
 
 	queries := strings.Split(pageBlocks(t, "monitor.md", "Prometheus", "promql"), "\n\n")
-	p.await(queries[0], "route", "/logs/")
-	p.await("("+queries[1]+`) > 0 and on (route) {route="GET /geo/metrics"}`, "route", "GET /geo/metrics")
+	p.await(queries[0]+" == 1", "route", "/logs/")
+	p.await(queries[1]+` and on (route) {route="GET /geo/metrics"}`, "route", "GET /geo/metrics")
 	p.await(queries[2], "peer", "lost")
 
 	checkMetrics(t, chat.Client(t), "/metrics")
@@ -116,7 +116,7 @@ func TestUsersGetNoMetrics(t *testing.T) {
 	}
 	for _, service := range []string{"auth", "chat", "geo", "logs", "pay", "search"} {
 		c := startService(t, service, "USER_HEADER=X-Login").Client(t)
-		c.Get("/metrics").Want(401)
+		c.Get("/metrics").Want(401).WantText("access-key")
 		if reply := c.Get("/metrics", "X-Login", "anna"); reply.Status != 401 && reply.Status != 403 {
 			t.Errorf("in %s, %v; want 401 or 403", service, reply)
 		}

@@ -203,7 +203,7 @@ func TestAddedServiceInManual(t *testing.T) {
 func (m ownedModule) addReviews() {
 	const guide, table = "docs/add-a-service.md", "return map[string]serve.UserHandler{\n"
 	block := func(language string) string {
-		return pageBlocks(m.t, "add-a-service.md", "Use the shop's facts", language)
+		return pageBlocks(m.t, "add-a-service.md", "Use the shop's data", language)
 	}
 	m.do(m.find(guide, "`(cp docs/.*?)`"))
 	m.editWithDiff("profiles/main.go", block("diff"))
