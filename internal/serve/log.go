@@ -119,7 +119,8 @@ func (l *logLine) write(log *slog.Logger, r *http.Request, start time.Time) {
 		if !l.isFromGateway || r.Header.Get(ForwardedHeader) != "" {
 			level = slog.LevelInfo
 		}
-		if status >= 500 && errors.Is(l.err, context.Canceled) {
+		isCutOff := l.Status < 500 && r.Context().Err() != nil // A failed write cancels the context.
+		if status >= 500 && (isCutOff || errors.Is(l.err, context.Canceled)) {
 			status = 499 // A client that leaves is no fault. This status is nginx's for that.
 		}
 		if status >= 500 {

@@ -82,6 +82,22 @@ func TestNoClientCreatesASeries(t *testing.T) {
 	m.wantSamples(t, "http_open_requests", "http_open_requests 1")
 }
 
+func TestClientThatLeavesDuringAResponseIsNoFault(t *testing.T) {
+	endless := func(w http.ResponseWriter, _ *http.Request) (err error) {
+		for err == nil {
+			_, err = w.Write(make([]byte, 1<<16))
+		}
+		return err
+	}
+	m := newMeasured(noJournals, Route{Pattern: "GET /long", Handle: endless})
+	server := httptest.NewServer(m)
+	response, err := http.Get(server.URL + "/long")
+	must(t, err)
+	response.Body.Close()
+	server.Close() // This waits for the handler.
+	m.wantSamples(t, "http_requests_total", `http_requests_total{route="GET /long",status="499"} 1`)
+}
+
 func TestDurationsAndOpenRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sleep := func(_ http.ResponseWriter, r *http.Request) error {
