@@ -303,7 +303,7 @@ type form struct {
 	text
 	isTyped  bool   // unlike the forms that termsOf derives
 	isPrefix bool   // so that book finds "bookcase"
-	wordKey  string // If it is set, the spacing must be the same, so this word is the form's key.
+	wordKey  string // if set, the form's only key; a match then needs the same spacing
 }
 
 // joinForm returns the form in which two parts share a word, as "iphone 8" does in "iPhone8".
@@ -357,31 +357,42 @@ func (f *form) fit(t *text, start int) (isMatch, isExact bool) {
 	return startFits && endFits && f.wordKey == "", false
 }
 
+// count returns the form's matches in t, and whether one of them is exact. hasLetters reports whether
+// t has the form's letters at all.
+func (f *form) count(t *text) (matches float64, hasExact, hasLetters bool) {
+	for start := 0; ; start++ {
+		skipped := strings.Index(t.letters[start:], f.letters)
+		if skipped < 0 {
+			return matches, hasExact, start > 0
+		}
+		start += skipped
+		if isMatch, isExact := f.fit(t, start); isMatch {
+			matches++
+			hasExact = hasExact || isExact
+		}
+	}
+}
+
 // A term has the forms of one part of a query, the typed one first. A listing needs one of them.
 // Most parts are one word, but "t-shirt" and "270mm" are two that must be adjacent.
 type term []form
 
 // count returns the matches of the first form that t has, and whether one of them is exact.
 func (forms term) count(t *text) (matches float64, hasExact bool) {
-	lacksFirst := false
-	for i := 0; i < len(forms) && matches == 0; i++ {
-		if lacksFirst && strings.HasPrefix(forms[i].letters, forms[0].letters) {
-			continue // A text without bike has no bikes.
+	var absent string
+	for i := range forms {
+		if absent != "" && strings.HasPrefix(forms[i].letters, absent) {
+			continue // A text without "bike" has no "bikes".
 		}
-		for start := 0; ; start++ {
-			skipped := strings.Index(t.letters[start:], forms[i].letters)
-			if skipped < 0 {
-				lacksFirst = lacksFirst || i == 0 && start == 0
-				break
-			}
-			start += skipped
-			if isMatch, isExact := forms[i].fit(t, start); isMatch {
-				matches++
-				hasExact = hasExact || isExact
-			}
+		matches, hasExact, hasLetters := forms[i].count(t)
+		if matches > 0 {
+			return matches, hasExact
+		}
+		if !hasLetters {
+			absent = cmp.Or(absent, forms[i].letters)
 		}
 	}
-	return matches, hasExact
+	return 0, false
 }
 
 // A hash stands for a key in the index. It is faster, and does not keep a deleted text in memory.
@@ -432,7 +443,7 @@ func parseQuery(q string) ([]term, error) {
 	return termsOf(parts), nil
 }
 
-// termsOf gives each part its forms, including those that it shares with the previous part.
+// termsOf gives each part its forms: as typed, as a plural or singular, and joined to a neighbor.
 func termsOf(parts []string) []term {
 	terms := make([]term, len(parts))
 	for i, part := range parts {
