@@ -209,6 +209,7 @@ type ledger struct {
 	accounts map[string]account
 	outcomes map[requestID]*record
 	byAdmins map[string]*record // by key: the transfers that only an admin could make
+	receipts map[string]bool    // the keys of all deposits, in lowercase
 }
 
 func newLedger(log slotLog, admin string) *ledger {
@@ -218,6 +219,7 @@ func newLedger(log slotLog, admin string) *ledger {
 		accounts: map[string]account{},
 		outcomes: map[requestID]*record{},
 		byAdmins: map[string]*record{},
+		receipts: map[string]bool{},
 	}
 }
 
@@ -243,6 +245,10 @@ func (l *ledger) commit(id requestID, cmd command) (rec *record, replayed bool, 
 
 		// The state may be stale, but then the slot is taken, and this decision is discarded.
 		rec = cmd.decide(l, id.User)
+		if l.isDeposit(rec) && l.receipts[strings.ToLower(id.Key)] { // People type R-1 as r-1.
+			const detail = "another deposit has this key, but in other letter case"
+			return reject(422, "idempotency-key-reused", detail), false, nil
+		}
 		rec.Slot = l.nextSlot
 		rec.ID = id
 		rec.Fingerprint = fingerprint
@@ -271,6 +277,13 @@ func (l *ledger) outcome(id requestID) *record {
 	return l.outcomes[id]
 }
 
+// isDeposit reports whether a record is a transfer from an asset account.
+func (l *ledger) isDeposit(rec *record) bool {
+	return rec.Transfer != nil && slices.ContainsFunc(rec.Transfer.Legs, func(leg leg) bool {
+		return leg.Amount.Amount < 0 && l.accounts[leg.Account].Kind == "asset"
+	})
+}
+
 // catchUp applies the slots that the ledger has not seen yet.
 func (l *ledger) catchUp() error { return l.log.read(l.nextSlot, l.applyNext) }
 
@@ -289,6 +302,9 @@ func (l *ledger) apply(rec *record) {
 	l.outcomes[rec.ID] = rec
 	if rec.Account != nil {
 		l.accounts[rec.Account.ID] = *rec.Account
+	}
+	if l.isDeposit(rec) {
+		l.receipts[strings.ToLower(rec.ID.Key)] = true
 	}
 	if t := rec.Transfer; t != nil {
 		for _, leg := range t.Legs {

@@ -427,6 +427,60 @@ func TestKeysHoldAcrossAdmins(t *testing.T) {
 	})
 }
 
+func TestDepositKeysThatDifferOnlyInCase(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	s.check(t, setup)
+	deposit := pay("cash", wallet, 5)
+	s.check(t, []step{
+		{"admin", "R-1", "/transfers", deposit, 201, "tr_5"},
+		{"admin", "r-1", "/transfers", deposit, 422, "letter case"},
+		{"admin", "r-1", "/transfers", pay("cash", "shop", 6), 422, "letter case"},
+		{"admin", "R-1", "/transfers", deposit, 201, "tr_5"},
+		{"junho", "r-1", "/transfers", deposit, 403, "forbidden"}, // A user learns no receipt.
+
+		// The rule covers only a deposit after a deposit.
+		{"minji", "r-1", "/transfers", pay(wallet, "shop", 1), 201, "tr_7"},
+		{"minji", "R-1", "/transfers", pay(wallet, "shop", 1), 201, "tr_8"},
+		{"admin", "r-1", "/transfers", pay(wallet, "cash", 1), 201, "tr_9"},
+		{"admin", "W-1", "/transfers", pay(wallet, "cash", 1), 201, "tr_10"},
+		{"admin", "w-1", "/transfers", deposit, 201, "tr_11"},
+		{"admin", "X-1", "/transfers", pay("cash", "missing", 5), 404, "account-unknown"},
+		{"admin", "x-1", "/transfers", deposit, 201, "tr_13"},
+	})
+	s.stop()
+
+	start(t, "hana").check(t, []step{
+		{"hana", "X-1", "/transfers", deposit, 422, "letter case"},
+		{"hana", "", "/accounts/cash", "", 200, `"amount":"113"`},
+	})
+}
+
+// An older release has accepted both keys.
+func TestStoredDepositsWhoseKeysDifferOnlyInCase(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	s.check(t, setup)
+	deposit := pay("cash", wallet, 5)
+	s.send(t, step{"admin", "R-1", "/transfers", deposit, 201, "tr_5"})
+	s.stop()
+	dir, err := journal.LockDir("data", "journal", slog.New(slog.DiscardHandler))
+	must(t, err)
+	slots, err := openFileLog(dir)
+	must(t, err)
+	second := *slots.records[5]
+	second.Slot, second.ID.Key = 6, "r-1"
+	second.Transfer = &transfer{"tr_6", second.Transfer.Legs, second.Transfer.CreatedAt}
+	must(t, slots.journal.Append(&second))
+	dir.Close()
+
+	start(t, "admin").check(t, []step{
+		{"admin", "R-1", "/transfers", deposit, 201, "tr_5"},
+		{"admin", "r-1", "/transfers", deposit, 201, "tr_6"},
+		{"admin", "", "/accounts/cash", "", 200, `"amount":"110"`},
+	})
+}
+
 func TestDataDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := start(t, "admin")
