@@ -203,6 +203,7 @@ type node struct {
 	messages  map[string][]*message // by room, sorted by ID
 	requests  map[requestID]int     // the index of the first such event in events
 	feeds     map[string]*feed      // by user
+	roomKeys  map[string]string     // by room: the Idempotency-Key that has created it
 	names     map[string]string     // see intern
 	changed   chan struct{}         // closed and replaced when events grows
 
@@ -221,6 +222,7 @@ func newNode(name string) *node {
 		messages:  map[string][]*message{},
 		requests:  map[requestID]int{},
 		feeds:     map[string]*feed{},
+		roomKeys:  map[string]string{},
 		names:     map[string]string{},
 		changed:   make(chan struct{}),
 
@@ -282,6 +284,9 @@ func (n *node) apply(events []event) {
 		n.clock = max(n.clock, e.Clock)
 		audience := e.change().addTo(n)
 		n.notify(audience, e)
+		if e.Room != nil {
+			n.roomKeys[e.Room.ID] = e.Key
+		}
 		if e.Key != "" {
 			if _, found := n.requests[e.requestID()]; !found {
 				n.requests[e.requestID()] = position
@@ -547,10 +552,11 @@ func readPage(r *http.Request, name string) (limit int, before string, err error
 	return limit, cmp.Or(before, "z"), err // Every ID sorts before "z".
 }
 
-// A listedRoom adds the last message to a room. A field in room itself would be part of the format
-// of the journal and the gossip.
+// A listedRoom adds the key and the last message to a room. A field in room itself would be part of
+// the format of the journal and the gossip.
 type listedRoom struct {
 	room
+	Key          string   `json:"key,omitempty"`
 	Last         *message `json:"last,omitempty"`
 	position     string   // in the list: the ID of Last or else of the room, but see demoteUnanswered
 	isUnanswered bool     // The user has neither created it nor written in it.
@@ -558,12 +564,12 @@ type listedRoom struct {
 
 // withLast returns a room with its last message. The caller holds mu.
 func (n *node) withLast(r room) listedRoom {
-	messages := n.messages[r.ID]
-	if len(messages) == 0 {
-		return listedRoom{room: r, position: r.ID}
+	listed := listedRoom{room: r, Key: n.roomKeys[r.ID], position: r.ID}
+	if messages := n.messages[r.ID]; len(messages) > 0 {
+		listed.Last = messages[len(messages)-1]
+		listed.position = listed.Last.ID
 	}
-	last := messages[len(messages)-1]
-	return listedRoom{room: r, Last: last, position: last.ID}
+	return listed
 }
 
 func (a api) getRoom(w http.ResponseWriter, r *http.Request, user string) error {

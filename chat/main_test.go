@@ -208,6 +208,11 @@ func TestRoomIsFoundByItsKey(t *testing.T) {
 			t.Errorf("%s's rooms with the key %q = %d %q, want %q", test.user, test.key, w.Code, got, test.want)
 		}
 	}
+	w := httptest.NewRecorder()
+	send(t, a, w, "GET /rooms", "junho", "")
+	if got := w.Body.String(); !strings.Contains(got, `"key":"room:a"`) || strings.Contains(got, "message:a") {
+		t.Errorf("junho's rooms = %s, want the keys of the rooms, but not those of the messages", got)
+	}
 }
 
 func TestManyMessages(t *testing.T) {
