@@ -73,6 +73,35 @@ paths:
         "204": {description: The listing is deleted or did not exist.}
         default: {$ref: "#/components/responses/Problem"}
   /shop/rooms:
+    get:
+      operationId: listRoomTopics
+      summary: List the listings that your conversations are about
+      description: This covers the rooms of `GET /chat/rooms?limit=200`, and omits those about no listing.
+      responses:
+        "200":
+          description: Each room's listing, as it is now. A withdrawn listing has no title or price.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      required: [room, listing, state]
+                      properties:
+                        room: {type: string}
+                        listing: {type: string}
+                        state:
+                          type: string
+                          enum: [for-sale, pending, sold, withdrawn]
+                          description: A purchase that is `pending` can still fail.
+                        title: {type: string}
+                        price: {type: integer, format: int64, description: A free item has none.}
+                        buyer: {type: string, description: Only the seller and the buyer of a sold listing get it.}
+        default: {$ref: "#/components/responses/Problem"}
     post:
       operationId: openListingRoom
       summary: Open your conversation about a listing

@@ -3,6 +3,7 @@ package shop
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -56,6 +57,62 @@ func testRooms(c client) {
 		admin.setSwitches("off", service)
 		jun.want("POST /shop/rooms", `{"listing":"ida:2"}`, 503, "switched-off")
 		admin.setSwitches("on", service)
+	}
+}
+
+func testTopics(c client) {
+	admin, lea, mia, noa := c.logIn("admin"), c.logIn("lea"), c.logIn("mia"), c.logIn("noa")
+	mia.want("GET /shop/rooms", "", 200, `{"items":[]}`)
+	lea.want("PUT /shop/listings/1", bike, 204, "")
+	lea.want("PUT /shop/listings/2", bike, 204, "")
+	first, second, ofNoa := mia.openRoom("lea:1").ID, mia.openRoom("lea:2").ID, noa.openRoom("lea:1").ID
+
+	// Only a room of its creator and the seller is about a listing.
+	for key, members := range map[string]string{
+		"room:lea:2": `["mia"]`, "room:lea:3": `["lea","mia"]`, "room:noa:1": `["mia"]`,
+		"room:mia:../1": `["mia"]`, "mia:1": `["mia"]`,
+	} {
+		noa.with("Idempotency-Key", key).
+			want("POST /chat/rooms", `{"kind":"group","members":`+members+`}`, 201, "")
+	}
+	lea.want("PUT /shop/listings/2", `{"title":"lamp","region":"r"}`, 204, "")
+	mia.wantTopics(topic{second, "lea:2", "for-sale", "lamp", 0, ""},
+		topic{first, "lea:1", "for-sale", "bike", 1000, ""})
+
+	mia.buy("lea:1", 1000, 409, "insufficient-funds")
+	lea.want("DELETE /shop/listings/2", "", 204, "")
+	withdrawn := topic{second, "lea:2", "withdrawn", "", 0, ""}
+	mia.wantTopics(withdrawn, topic{first, "lea:1", "for-sale", "bike", 1000, ""})
+
+	admin.deposit("mia", 1000)
+	c.setFault(&fault{route: "DELETE /documents", isApplied: true})
+	mia.buy("lea:1", 1000, 502, "")
+	mia.wantTopics(withdrawn, topic{first, "lea:1", "pending", "bike", 1000, ""})
+	c.setFault(nil)
+	mia.buy("lea:1", 1000, 204, "")
+	sold := topic{first, "lea:1", "sold", "bike", 1000, "mia"}
+	mia.wantTopics(withdrawn, sold)
+	lea.wantTopics(topic{ofNoa, "lea:1", "sold", "bike", 1000, "mia"}, withdrawn, sold)
+	noa.wantTopics(topic{ofNoa, "lea:1", "sold", "bike", 1000, ""})
+
+	for _, route := range []string{"GET /documents", "GET /rooms"} {
+		c.setFault(&fault{route: route})
+		mia.want("GET /shop/rooms", "", 502, "")
+	}
+	c.setFault(nil)
+	for _, service := range []string{"chat", "search"} {
+		admin.setSwitches("off", service)
+		mia.want("GET /shop/rooms", "", 503, "switched-off")
+		admin.setSwitches("on", service)
+	}
+}
+
+func (c client) wantTopics(want ...topic) {
+	c.Helper()
+	var got struct{ Items []topic }
+	must(c.T, json.Unmarshal([]byte(c.want("GET /shop/rooms", "", 200, "")), &got))
+	if !slices.Equal(got.Items, want) {
+		c.Errorf("GET /shop/rooms = %+v, want %+v", got.Items, want)
 	}
 }
 

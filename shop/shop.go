@@ -101,6 +101,7 @@ func (s *shop) userRoutes() map[string]serve.UserHandler {
 		"PUT /shop/listings/{key}":    s.changeListing,
 		"DELETE /shop/listings/{key}": s.changeListing,
 		"POST /shop/rooms":            s.postRoom,
+		"GET /shop/rooms":             s.getTopics,
 		"POST /shop/purchases":        s.postPurchase,
 		"GET /shop/sales":             s.getSales,
 	}

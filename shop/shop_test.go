@@ -56,6 +56,7 @@ func TestSystem(t *testing.T) {
 	step("switches after a restart", testSwitchesAfterRestart)
 	step("request ID", testRequestID)
 	step("rooms", testRooms)
+	step("topics", testTopics)
 	step("changed listing", testChangedListing)
 	step("interrupted sale", testSaleFinishesByItself)
 	step("new borders", testNewBorders)

@@ -172,7 +172,7 @@ func (p *page) show(ctx context.Context) {
 	const rooms = "/chat/rooms?limit=200"
 	listings := "/search/search?sort=newest&limit=100&region=" + shopRegion(p.user) + ",everywhere"
 	loops.Go(func() { poll(fmt.Sprintf("/pay/accounts/acct_user%d:KRW", p.user), 5*time.Second) })
-	for _, path := range []string{"/shop/sales", rooms, listings} {
+	for _, path := range []string{"/shop/sales", "/shop/rooms", rooms, listings} {
 		loops.Go(func() { poll(path, 15*time.Second) })
 	}
 
