@@ -1,15 +1,16 @@
 // This file logs users in and out, and changes their password.
 
 import {
-  hasLeft, logIn, logOut, onCode, postAsVisitor, request, signal, tokens, user,
+  hasLeft, logIn, logOut, onCode, postAsVisitor, reload, request, signal, tokens, user,
 } from './api.js';
 import { hasUnsentMessages } from './chat.js';
-import { action, showOutage, showStatus, ui } from './ui.js';
+import { action, showError, showOutage, showStatus, showWaiting, submission, ui } from './ui.js';
 
 // Removing the user's part of the page needs no network, unlike a reload.
 signal.addEventListener('abort', () => {
   ui.account.remove();
   ui.app.remove();
+  ui.waiting.replaceChildren();
   document.title = ui.shopName.textContent;
   ui.entrance.hidden = false;
   showOutage(false);
@@ -19,7 +20,7 @@ signal.addEventListener('abort', () => {
 });
 
 function followOtherTabs() {
-  if (hasLeft() && tokens().user) location.reload();
+  if (hasLeft() && tokens().user) reload();
 }
 addEventListener('storage', followOtherTabs);
 addEventListener('pageshow', followOtherTabs); // A page in the back/forward cache misses events.
@@ -39,40 +40,50 @@ addEventListener('pagehide', () => [ui.login, ui.recover].forEach((form) => form
 
 ui.logout.onclick = action(() => {
   if (hasUnsentMessages() && !confirm('Log out, and lose your unsent messages?')) return;
-  logOut().catch(console.warn);
+  const waiting = 'Revoking your session… Leave this tab open until the shop responds.';
+  showWaiting(waiting, logOut()).catch(console.warn);
   showStatus('You have logged out.');
 });
 
-ui.login.onsubmit = action(async (form, event) => {
-  const login = form.login.value;
-  const password = form.password.value;
-  if (event.submitter?.value !== 'signup') return logIn(login, password);
+// This does not wait for the result, so a second press replaces the first.
+ui.login.onsubmit = action((form, { submitter }) => {
+  const enter = submitter?.value === 'signup' ? signUp : logIn;
+  showStatus(`Logging in as ${form.login.value}…`);
+  enter(form.login.value, form.password.value).catch(showError);
+});
+
+async function signUp(login, password) {
   await postAsVisitor('/auth/signup', { login, password, invitation: readInvitation() });
   await logIn(login, password).catch(onCode('credentials-wrong', () => {
     throw new Error('This login is taken.');
   }));
+}
+
+// If a response is lost, the retry fails although the password has changed. Only then does this try
+// the new password, because each wrong one counts against the user's limit.
+const afterLostResponse = (code, tryNewPassword) => onCode(code, (error) => {
+  if (!error.isRetry) throw error;
+  return tryNewPassword().catch(onCode('credentials-wrong', () => Promise.reject(error)));
 });
 
-// A code works once, so the retry after a lost response fails although the password has changed.
-ui.recover.onsubmit = action(async (form) => {
+ui.recover.onsubmit = submission('Setting the password…', (form) => {
   const login = form.login.value;
   const password = form.password.value;
+  const enter = () => logIn(login, password);
   const reset = { login, code: form.code.value, new_password: password };
-  const failure = await postAsVisitor('/auth/password/reset', reset).then(() => null, (e) => e);
-  await logIn(login, password).catch((error) => {
-    throw failure ?? error;
-  });
+  return postAsVisitor('/auth/password/reset', reset)
+    .then(enter, afterLostResponse('reset-code-wrong', enter));
 });
 
-// After a lost response, the new password is already the current one.
-ui.changePassword.onsubmit = action(async (form) => {
+// The status names the field, so it is also true if the user has swapped the two before a retry.
+ui.changePassword.onsubmit = submission('Changing your password…', async (form) => {
   const new_password = form.password.value;
   const change = (password) => request('POST', '/auth/password', { password, new_password });
   await change(form.current.value)
-    .catch(onCode('credentials-wrong', () => change(new_password)))
+    .catch(afterLostResponse('credentials-wrong', () => change(new_password)))
     .catch(onCode('credentials-wrong', () => {
       throw new Error('The current password is wrong.');
     }));
   form.reset();
-  showStatus('Your password is changed, and your other devices are logged out.');
+  showStatus('Your password is now the one from “New password”. Other devices are logged out.');
 });

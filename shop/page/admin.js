@@ -2,19 +2,23 @@
 
 import { isDemo, onCode, request } from './api.js';
 import { currency, parseAmount, walletOf, won } from './money.js';
-import { action, dateAndTime, inTurns, showStatus, ui } from './ui.js';
+import { action, dateAndTime, inTurns, showStatus, submission, ui } from './ui.js';
 
-export function enableAdmin(cashAccount) {
+let me;
+
+// Finds out whether the user is the administrator, unless that is known, and shows them the forms.
+export async function loadRole() {
+  if (me) return;
+  me = await request('GET', '/shop/me');
+  if (!me.is_admin) return;
   ui.admin.hidden = false;
-  ui.scope.append(new Option('All neighborhoods', 'all', true, true));
-  ui.deposit.onsubmit = action((form) => deposit(form, cashAccount));
-  ui.resetCode.onsubmit = action(createResetCode);
   ui.invite.hidden = isDemo; // Anyone can sign up there.
-  ui.invite.onsubmit = action((form, { submitter }) =>
-    submitter?.value === 'revoke' ? revokeInvitations(form) : createInvitation(form));
+  ui.scope.append(new Option('All neighborhoods', 'all', true, true));
+  updateBackupNote();
 }
 
 export const updateBackupNote = inTurns(ui.backupNote, async () => {
+  if (!me?.is_admin) return;
   const { backup_copy } = await request('GET', '/health');
   if (backup_copy !== 'stale') return;
   throw new Error('The backup has not reached the other machine for over an hour. ' +
@@ -34,6 +38,9 @@ async function revokeInvitations(form) {
   showStatus('All invitation links are revoked.');
 }
 
+ui.invite.onsubmit = action((form, { submitter }) =>
+  submitter?.value === 'revoke' ? revokeInvitations(form) : createInvitation(form));
+
 // A login becomes part of a path, so it must not have a slash.
 function readLogin(form) {
   const login = form.login.value.trim().toLowerCase();
@@ -42,7 +49,7 @@ function readLogin(form) {
 }
 
 // The receipt is the idempotency key, so it pays once, even if it is entered again on another day.
-async function deposit(form, from) {
+ui.deposit.onsubmit = submission('Depositing…', async (form) => {
   const login = readLogin(form);
   const amount = parseAmount(form.amount.value);
   const receipt = form.receipt.value.trim();
@@ -55,20 +62,35 @@ async function deposit(form, from) {
   await request('GET', `/pay/accounts/${to}`);
   if (!confirm(`Deposit ${won(amount)} for ${login}?`)) return;
 
-  const transfer = { from, to, amount: { amount: String(amount), currency } };
-  const { isReplayed } = await request('POST', '/pay/transfers', transfer, receipt)
+  const transfer = { from: me.cash_account, to, amount: { amount: String(amount), currency } };
+  const { isReplayed, created_at } = await request('POST', '/pay/transfers', transfer, receipt)
     .catch(onCode('idempotency-key-reused', () => {
       throw new Error('Nothing was deposited, because another transfer has used this receipt.');
     }));
   form.reset();
-  if (isReplayed) showStatus(`The receipt ${receipt} was already deposited. It pays only once.`);
-  else showStatus(`You have deposited ${won(amount)} for ${login}.`);
+  // The time also reveals an earlier deposit after a retry, which isReplayed cannot.
+  const details = `${won(amount)} for ${login} on ${dateAndTime(created_at)}`;
+  if (isReplayed) showStatus(`The receipt ${receipt} was already deposited: ${details}.`);
+  else showStatus(`You deposited ${details}. Each receipt pays only once.`);
+});
+
+function showResetCode(login = '', code = '') {
+  ui.resetCode.owner.value = `Give this code only to ${login}. ` +
+    'It opens their account and wallet for an hour.';
+  ui.resetCode.code.value = code;
+  ui.issuedCode.hidden = !code;
 }
 
-async function createResetCode(form) {
-  form.code.value = '';
+ui.resetCode.oninput = () => showResetCode();
+ui.resetCode.onsubmit = submission('Creating a reset code…', async (form) => {
+  showResetCode();
   const login = readLogin(form);
   const { code } = await request('POST', `/auth/users/${login}/reset-code`, {});
-  form.code.value = code;
-  showStatus(`Give this code only to ${login}. It opens their account and wallet for an hour.`);
-}
+  showResetCode(login, code);
+});
+
+ui.copyCode.onclick = action(async () => {
+  const failure = () => 'The browser has blocked that. Click the code, and copy it yourself.';
+  const copying = navigator.clipboard.writeText(ui.resetCode.code.value);
+  showStatus(await copying.then(() => 'The code is copied.', failure));
+});

@@ -2,18 +2,20 @@
 // navigator.locks needs HTTPS or localhost.
 //
 // The invariant is that a loaded page acts for one user. Once that user has left, in any tab,
-// the signal aborts, and the page sends nothing more. Check hasLeft before you write to storage.
+// the signal aborts, and the page sends and stores nothing more.
 
 import { showOutage } from './ui.js';
 
 // All tabs share localStorage. The demo uses sessionStorage, so that two windows can be two users.
 export const isDemo = 'demo' in document.documentElement.dataset;
-export const storage = isDemo ? sessionStorage : localStorage;
+const storage = isDemo ? sessionStorage : localStorage;
 export const tokens = () => JSON.parse(storage.tokens ?? '{}');
 const bearer = (token) => ({ Authorization: `Bearer ${token}` });
 const session = new AbortController();
 export const { signal } = session;
 export const { user } = tokens();
+let visitorsRequest = new AbortController();
+let revocation = Promise.resolve();
 
 // Reports whether the page's user has left, and aborts the signal if so.
 export function hasLeft() {
@@ -24,6 +26,18 @@ export function hasLeft() {
 function throwIfLeft() {
   if (hasLeft()) throw signal.reason;
 }
+
+// Keeps a value until the user leaves. Without a value, it removes the stored one.
+export function store(name, value) {
+  if (hasLeft()) return;
+  if (value) storage[`${user} ${name}`] = JSON.stringify(value);
+  else delete storage[`${user} ${name}`];
+}
+
+const parseStored = (key) => JSON.parse(storage[key] ?? 'null');
+export const recall = (name) => parseStored(`${user} ${name}`);
+export const recallAll = (prefix) =>
+  Object.keys(storage).filter((key) => key.startsWith(`${user} ${prefix}`)).sort().map(parseStored);
 
 // Waits for about this long. It varies, so that clients do not stay in step after a restart.
 export function pause(seconds) {
@@ -38,10 +52,9 @@ async function fetchOnce(path, options) {
     const text = await response.text(); // The connection can also break during the body.
     const isJSON = headers.get('Content-Type')?.includes('json');
     const body = isJSON ? JSON.parse(text) : {};
-    if (headers.has('Idempotency-Replayed')) body.isReplayed = true;
     // A service can stay full (507) or switched off for hours, and no one expects a purchase then.
     const isFinal = status < 502 || status === 507 || body.code === 'switched-off';
-    return isFinal ? { status, body } : null;
+    return isFinal ? { status, headers, body } : null;
   } catch (error) {
     console.warn(path, error);
     return null;
@@ -51,12 +64,13 @@ async function fetchOnce(path, options) {
 // Repeats a request until its outcome is known, or until check throws. So a POST needs an
 // Idempotency-Key, unless its route is safe to repeat, as all routes of the shop are.
 async function fetchWithRetries(path, options, check) {
-  for (let attempt = 1; ; attempt++) {
-    const reply = await fetchOnce(path, options);
-    if (!reply || attempt > 1) showOutage(!reply);
-    if (reply) return reply;
-    await pause(1.5);
+  for (let isRetry = false; ; isRetry = true) {
     check?.();
+    const reply = await fetchOnce(path, options);
+    check?.();
+    if (!reply || isRetry) showOutage(!reply);
+    if (reply) return { ...reply, isRetry };
+    await pause(1.5);
   }
 }
 
@@ -77,39 +91,49 @@ function refreshTokens(rejectedToken) {
   });
 }
 
-function bodyOf({ status, body }) {
+function bodyOf({ status, headers, body, isRetry }) {
+  if (headers.has('Idempotency-Replayed') && !isRetry) body.isReplayed = true;
   if (status < 300) return body;
-  throw Object.assign(new Error(body.detail), { status, code: body.code });
+  throw Object.assign(new Error(body.detail), { status, code: body.code, isRetry });
 }
 
-// Returns the response's body, or throws an error with its status and its problem's code.
+// Returns the response's body, or throws an error with its status and its problem's code. If the
+// error has isRetry, an earlier attempt may have succeeded.
 export async function request(method, path, body, key) {
+  let isRetry = false;
   for (let attempt = 1; ; attempt++) {
-    throwIfLeft();
     const token = tokens().access_token;
     const headers = { ...bearer(token), 'Content-Type': 'application/json' };
     if (key) headers['Idempotency-Key'] = key;
     const options = { method, headers, body: JSON.stringify(body) };
     const reply = await fetchWithRetries(path, options, throwIfLeft);
-    throwIfLeft();
-    if (reply.body.code !== 'token-invalid' || attempt > 2) return bodyOf(reply);
+    isRetry ||= reply.isRetry;
+    if (reply.body.code !== 'token-invalid' || attempt > 2) return bodyOf({ ...reply, isRetry });
     await refreshTokens(token);
   }
 }
 
+// Replaces a visitor's request that is still waiting, which could open the wrong user's account.
 export async function postAsVisitor(path, body) {
+  visitorsRequest.abort();
+  visitorsRequest = new AbortController();
+  const own = visitorsRequest.signal;
   const headers = { 'Content-Type': 'application/json' };
   const options = { method: 'POST', headers, body: JSON.stringify(body) };
-  return bodyOf(await fetchWithRetries(path, options));
+  showOutage(false);
+  return bodyOf(await fetchWithRetries(path, options, () => own.throwIfAborted()));
 }
 
 // Returns a function for Promise.catch that handles only the problem with this code.
 export const onCode = (code, handle) => (error) =>
   error.code === code ? handle(error) : Promise.reject(error);
 
+// Only this page still has the tokens of a user who has logged out, so it must revoke them first.
+export const reload = () => revocation.finally(() => location.reload());
+
 export async function logIn(login, password) {
   storage.tokens = JSON.stringify(await postAsVisitor('/auth/login', { login, password }));
-  location.reload();
+  await reload();
 }
 
 function forgetUser() {
@@ -118,10 +142,15 @@ function forgetUser() {
 }
 
 // Clears the browser first, and then revokes the session as soon as the server is reachable.
-export async function logOut() {
+export function logOut() {
   throwIfLeft();
-  const { access_token, refresh_token } = tokens();
+  const lastTokens = tokens();
   forgetUser();
+  revocation = revokeSession(lastTokens);
+  return revocation;
+}
+
+async function revokeSession({ access_token, refresh_token }) {
   const revoke = (token) =>
     fetchWithRetries('/auth/logout', { method: 'POST', headers: bearer(token), keepalive: true });
   const { status } = await revoke(access_token);

@@ -1,29 +1,41 @@
 // This file lists the user's conversations, shows the open one, and sends its messages.
 
-import { hasLeft, request, storage, user } from './api.js';
+import { hasLeft, recall, recallAll, request, store, user } from './api.js';
 import { checkLength, explain } from './errors.js';
-import { action, button, dateAndTime, element, inTurns, showRows, showStatus, ui } from './ui.js';
+import { priceTag } from './money.js';
+import {
+  action, button, dateAndTime, element, inTurns, row, showRows, showStatus, ui,
+} from './ui.js';
 
-const drafts = new Map(); // by room ID
-const unsent = new Set(); // the pending and the rejected messages of all rooms
+const unsent = new Set(recallAll('unsent')); // the pending and the rejected messages of all rooms
 const lastSends = new Map(); // by room ID: a promise for the end of its latest send
 let rooms = [];
+let topics = new Map(); // by room ID: the listing that it is about
 
 // The open room, its loaded messages, and the cursor of the earlier ones. Opening a room replaces
 // this object, so a late response changes only an object that is no longer shown.
 let open = { room: {}, messages: [] };
 
-export const hasUnsentMessages = () => unsent.size > 0;
-const lastReadKey = (room) => `read ${user} ${room.id}`;
-const isRead = (room, message) => message.id <= (storage[lastReadKey(room)] ?? '');
+export const hasUnsentMessages = () => recallAll('unsent').length > 0;
+const listUnsent = (room) => [...unsent].filter(({ roomID }) => roomID === room.id);
+const isRead = (room, message) => message.id <= (recall(`read ${room.id}`) ?? '');
 const isUnread = (room) => room.last && room.last.from !== user && !isRead(room, room.last);
 
 export const updateChat = inTurns(ui.chatNote, async () => {
   const { items, next } = await request('GET', '/chat/rooms?limit=200');
+  const knownIDs = new Set(rooms.map(({ id }) => id));
   rooms = items;
+  if (items.some(({ id }) => !knownIDs.has(id))) updateTopics();
   ui.roomsLimit.hidden = !next;
   if (open.room.id) await loadNewMessages(open);
   showChat();
+});
+
+export const updateTopics = inTurns(ui.topicsNote, async () => {
+  if (rooms.length === 0) return;
+  const { items } = await request('GET', '/shop/rooms');
+  topics = new Map(items.map((topic) => [topic.room, topic]));
+  showRooms();
 });
 
 const getMessages = (room, before = '') =>
@@ -52,7 +64,7 @@ function showChat() {
     return element('li', { className: from === user ? 'own' : '' }, heading, text);
   });
   if (wasAtEnd) box.scrollTop = box.scrollHeight;
-  showRows(ui.unsent, [...unsent].filter(({ roomID }) => roomID === open.room.id), createUnsentRow);
+  showRows(ui.unsent, listUnsent(open.room), createUnsentRow);
   markRead();
   showRooms();
 }
@@ -62,7 +74,7 @@ function createUnsentRow(message) {
   const state = message.rejection ? `Not sent. ${message.rejection}` : 'Sending…';
   const created = element('li', { className: 'own' }, message.text, element('small', {}, state));
   const discard = () => {
-    unsent.delete(message);
+    forget(message);
     showChat();
   };
   if (message.rejection) {
@@ -71,24 +83,48 @@ function createUnsentRow(message) {
   return created;
 }
 
-// A label starts with the members, because a room's creator can put anything into its name.
+const titleOf = (room) => topics.get(room.id)?.title ?? room.name ?? 'Chat';
+const priceOf = ({ state, price }) => (state === 'withdrawn' ? '' : ` · ${priceTag(price)}`);
+
+function stateOf({ state, buyer = 'someone else' }) {
+  const sold = `Sold to ${buyer === user ? 'you' : buyer}`;
+  return { 'for-sale': 'For sale', pending: 'Being sold', sold, withdrawn: 'Withdrawn' }[state];
+}
+
+// The members and the state come first, because a room's creator can put anything into its name.
 function labelOf(room) {
   const others = room.members.filter((member) => member !== user).join(', ');
-  const hasRejection = [...unsent].some(({ roomID, rejection }) => roomID === room.id && rejection);
-  const marks = `${isUnread(room) ? '● ' : ''}${hasRejection ? '(not sent) ' : ''}`;
-  return `${marks}${others}: ${room.name ?? 'Chat'}`;
+  const topic = topics.get(room.id);
+  const state = topic && topic.state !== 'for-sale' ? ` (${stateOf(topic)})` : '';
+  return `${others}${state}: ${titleOf(room)}${topic ? priceOf(topic) : ''}`;
+}
+
+// Equal labels get a number, which stays the same when the rooms change their order.
+function listOptions() {
+  const labels = rooms.map(labelOf);
+  return rooms.map((room, i) => {
+    const older = rooms.filter(({ id }, j) => labels[j] === labels[i] && id < room.id).length;
+    const hasUnsent = room.id !== open.room.id && listUnsent(room).length > 0;
+    const marks = `${isUnread(room) ? '● ' : ''}${hasUnsent ? '(not sent) ' : ''}`;
+    return [`${marks}${older > 0 ? `(${older + 1}) ` : ''}${labels[i]}`, room.id];
+  });
 }
 
 function showRooms() {
   if (hasLeft()) return;
   if (open.room.id && !rooms.some(({ id }) => id === open.room.id)) rooms.push(open.room);
   const prompt = rooms.length > 0 ? 'Choose a conversation' : 'Press Chat on a listing';
-  const options = [[prompt, ''], ...rooms.map((room) => [labelOf(room), room.id])];
-  showRows(ui.rooms, options, ([label, id]) => new Option(label, id));
+  showRows(ui.rooms, [[prompt, ''], ...listOptions()], ([label, id]) => new Option(label, id));
   ui.rooms.value = open.room.id ?? '';
+  const topic = topics.get(open.room.id);
+  const createRow = () => row(titleOf(open.room), [stateOf(topic), priceOf(topic)]);
+  showRows(ui.topic, topic ? [topic] : [], createRow);
+
   const count = rooms.filter(isUnread).length;
-  ui.unread.textContent = `${count} unread`;
-  ui.unread.hidden = count === 0;
+  for (const mark of [ui.unread, ui.unreadHere]) {
+    mark.textContent = `${count} unread`;
+    mark.hidden = count === 0;
+  }
   document.title = `${count > 0 ? `(${count}) ` : ''}${ui.shopName.textContent}`;
 }
 
@@ -99,20 +135,20 @@ function markRead() {
   const { bottom } = ui.messages.getBoundingClientRect();
   const visibleBottom = Math.min(ui.messageBox.getBoundingClientRect().bottom, innerHeight);
   if (bottom < 0 || bottom > visibleBottom + 1) return;
-  storage[lastReadKey(open.room)] = last.id;
+  store(`read ${open.room.id}`, last.id);
   showRooms();
 }
 
 function openRoom(room = {}) {
   const field = ui.send.text;
   field.blur(); // This completes a Korean syllable, or it would continue in the next room.
-  drafts.set(open.room.id, field.value);
-  field.value = drafts.get(room.id) ?? '';
+  field.value = recall(`draft ${room.id}`) ?? '';
   open = { room, messages: [] };
   ui.chat.hidden = !room.id;
   showChat();
   showField();
   updateChat();
+  if (room.id) updateTopics();
 }
 
 function showField() {
@@ -134,20 +170,27 @@ export async function chatAbout(listing) {
 function send(message) {
   message.rejection = '';
   unsent.add(message);
+  store(`unsent ${message.key}`, message);
   showChat();
   const previous = lastSends.get(message.roomID) ?? Promise.resolve();
   lastSends.set(message.roomID, previous.then(() => post(message)));
+}
+
+function forget(message) {
+  unsent.delete(message);
+  store(`unsent ${message.key}`);
 }
 
 async function post(message) {
   const { roomID, text, key } = message;
   try {
     await request('POST', `/chat/rooms/${roomID}/messages`, { text }, key);
-    unsent.delete(message);
+    forget(message);
     updateChat();
   } catch (error) {
     if (hasLeft()) return;
     message.rejection = explain(error);
+    store(`unsent ${key}`, message);
     showStatus(`A message was not sent. ${message.rejection}`);
     showChat();
     if (ui.send.contains(document.activeElement)) showField();
@@ -159,8 +202,10 @@ ui.send.onsubmit = action((form) => {
   if (text.trim() === '') return;
   checkLength('message', text, 8192); // as in chat/main.go
   form.reset();
+  store(`draft ${open.room.id}`);
   ui.messageBox.scrollTop = ui.messageBox.scrollHeight;
-  send({ roomID: open.room.id, text, key: crypto.randomUUID() });
+  const key = `${Date.now()}-${crypto.randomUUID()}`; // The time keeps the order after a reload.
+  send({ roomID: open.room.id, text, key });
   showField();
 });
 
@@ -184,6 +229,10 @@ ui.messageBox.onscroll = () => {
 };
 ui.rooms.onchange = () => openRoom(rooms.find(({ id }) => id === ui.rooms.value));
 ui.unread.onclick = () => openRoom(rooms.find(isUnread));
+ui.unreadHere.onclick = ui.unread.onclick;
+ui.send.oninput = () => store(`draft ${open.room.id}`, ui.send.text.value);
+addEventListener('listingschange', updateTopics);
 addEventListener('scroll', markRead);
 addEventListener('resize', markRead);
 addEventListener('storage', showRooms); // Another tab may have read a room.
+[...unsent].filter(({ rejection }) => !rejection).forEach(send); // after a reload

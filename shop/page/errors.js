@@ -21,9 +21,10 @@ const explanations = {
   'user-unknown': 'There is no user with this login.',
 };
 
-export function explain({ status, code, message }) {
+export function explain({ status, code, message, isRetry }) {
   if (!status) return message; // The page has written it.
-  return explanations[code] ?? `The shop could not do that (${code ?? status}). Try again later.`;
+  const text = explanations[code] ?? `The shop could not do that (${code ?? status}). Try later.`;
+  return isRetry && status >= 429 ? `${text} An earlier attempt may have worked.` : text;
 }
 
 export function checkLength(name, text, maxBytes) {

@@ -1,17 +1,22 @@
 // This file searches the listings, and shows each with the buttons that the user may press.
 
+import { loadRole } from './admin.js';
 import { request, user } from './api.js';
 import { chatAbout } from './chat.js';
-import { won } from './money.js';
+import { priceTag } from './money.js';
 import { everywhere, findRegion, move, recallRegion } from './place.js';
-import { editListing } from './sell.js';
+import { closeEdit, editListing } from './sell.js';
 import {
-  action, button, element, inTurns, row, showError, showRows, showStatus, ui,
+  action, announceChange, button, element, inTurns, isolated, row, showError, showRows, showStatus,
+  ui,
 } from './ui.js';
 import { buy } from './wallet.js';
 
 let words = ''; // of the last search; the field's text may be half typed
-let pages = 1;
+
+// The query, its listings, and the cursor after them. A search replaces this object, so a late
+// response changes only an object that is no longer used.
+let result = {};
 
 // Returns the heading and the search's parameters for the chosen scope.
 async function readScope() {
@@ -22,22 +27,48 @@ async function readScope() {
   return [`For sale in ${region.name}`, filter];
 }
 
-// An update loads all shown pages again, so that sold listings disappear.
 export const updateListings = inTurns(ui.listingsNote, async () => {
+  await loadRole(); // The scope and the buttons depend on it.
   const [heading, filter] = await readScope();
-  const query = new URLSearchParams({ q: words, ...filter, sort: 'newest', limit: 100 });
-  const listings = [];
-  let page;
-  for (let count = 0; count < pages; count++) {
-    page = await request('GET', `/search/search?${query}`);
-    listings.push(...page.items.map((hit) => hit.document));
-    if (!page.next) break;
-    query.set('cursor', page.next);
-  }
+  const query = new URLSearchParams({ q: words, ...filter, sort: 'newest' }).toString();
+  if (query !== result.query) result = { query };
+  const shown = result;
+  if (shown.wantsMore) await loadNextPage(shown);
+  else if (shown.hasMorePages) await loadShownPages(shown);
+  else Object.assign(shown, await getPage(query));
   ui.region.textContent = heading;
-  ui.more.hidden = !page.next;
-  showRows(ui.listings, listings, createRow);
+  ui.more.hidden = !shown.next;
+  showRows(ui.listings, shown.listings, createRow);
 });
+
+async function getPage(query, cursor = '', limit = 100) {
+  const path = `/search/search?${query}&limit=${limit}&cursor=${cursor}`;
+  const { items, next } = await request('GET', path);
+  return { listings: items.map((hit) => hit.document), next };
+}
+
+async function loadNextPage(shown) {
+  shown.wantsMore = false;
+  if (!shown.next) return;
+  const { listings, next } = await getPage(shown.query, shown.next);
+  Object.assign(shown, { listings: [...shown.listings, ...listings], next, hasMorePages: true });
+}
+
+// Loads everything above the cursor again, so that sold listings disappear, and new ones push none
+// out. The last shown listing may be gone, so the one after the cursor marks the end.
+async function loadShownPages(shown) {
+  const [following] = shown.next ? (await getPage(shown.query, shown.next, 1)).listings : [];
+  const listings = [];
+  let page = {};
+  let end;
+  do {
+    page = await getPage(shown.query, page.next);
+    listings.push(...page.listings);
+    end = listings.findIndex(({ id }) => id === following?.id);
+  } while (page.next && end < 0);
+  if (end < 0) Object.assign(shown, { listings, next: undefined });
+  else shown.listings = listings.slice(0, end);
+}
 
 function createRow(listing) {
   const { id, title, body, price, seller = 'the shop' } = listing;
@@ -46,21 +77,23 @@ function createRow(listing) {
   if (seller === user) {
     const key = encodeURIComponent(id.slice(user.length + 1));
     add('Edit', () => editListing(key, listing));
-    add('Delete', () => remove(title, `/shop/listings/${key}`));
+    add('Delete', () => remove(listing, `/shop/listings/${key}`));
   } else if (!ui.admin.hidden) { // A chat or a purchase would reveal the administrator's login.
-    add('Remove', () => remove(title, `/search/documents/${encodeURIComponent(id)}`));
+    add('Remove', () => remove(listing, `/search/documents/${encodeURIComponent(id)}`));
   } else {
     add('Chat', () => chatAbout(id));
-    if (price) add('Buy', () => buy(listing).finally(updateListings));
+    if (price) add('Buy', () => buy(listing).finally(announceChange));
   }
-  const created = row(title, [`${price ? won(price) : 'Free'} · ${seller}`], ...buttons);
+  const created = row(title, [`${priceTag(price)} · ${seller}`], ...buttons);
   if (body?.trim()) created.append(element('details', {}, element('summary', {}, body)));
   return created;
 }
 
-async function remove(title, path) {
+async function remove({ id, title }, path) {
   if (!confirm(`Take this listing off the market?\n\n${title}`)) return;
-  await request('DELETE', path).finally(updateListings);
+  await request('DELETE', path).finally(announceChange);
+  closeEdit(id);
+  showStatus(isolated(title), ' is off the market.');
 }
 
 // Search rejects operators such as * and OR, lone Hangul letters, and more than 32 words or 500
@@ -79,7 +112,7 @@ function toQuery(text) {
 // This does not wait for the result, so the button never ignores a second search.
 function search() {
   words = toQuery(ui.search.q.value);
-  pages = 1;
+  result = {};
   ui.listingBox.scrollTop = 0;
   updateListings();
 }
@@ -97,10 +130,15 @@ ui.scope.onchange = () => {
 ui.move.onclick = action(() => move().then(searchNearby));
 ui.place.onchange = () => move().then(searchNearby, showError);
 addEventListener('listingschange', updateListings);
+addEventListener('newlisting', () => { // A search would hide it.
+  if (toQuery(ui.search.q.value) === words) ui.search.reset();
+  words = '';
+  ui.listingBox.scrollTop = 0;
+});
 
 ui.more.onclick = action(() => {
   ui.listings.lastChild.focus({ preventScroll: true }); // New rows push the button out of sight.
-  pages++;
+  result.wantsMore = true;
   return updateListings();
 });
 

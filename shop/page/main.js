@@ -1,11 +1,12 @@
 // This file starts the page. Start reading here, and continue with api.js.
 
 import './account.js';
-import { enableAdmin, updateBackupNote } from './admin.js';
-import { followStream, hasLeft, pause, request, signal, user } from './api.js';
-import { updateChat } from './chat.js';
+import { updateBackupNote } from './admin.js';
+import { followStream, hasLeft, pause, signal, user } from './api.js';
+import { updateChat, updateTopics } from './chat.js';
 import { updateListings } from './listings.js';
-import { showError, showStatus, ui } from './ui.js';
+import { updateSellForm } from './sell.js';
+import { showStatus, ui } from './ui.js';
 import { updateBalance, updateSales } from './wallet.js';
 
 // Each part has its own loop, so a service that hangs delays only its own part.
@@ -18,22 +19,19 @@ async function keepCurrent(update, seconds) {
   }
 }
 
-async function showMarket() {
+function showMarket() {
   ui.balance.textContent = user;
   ui.changePassword.login.defaultValue = user; // for password managers
   ui.account.hidden = false;
   ui.app.hidden = false;
   keepCurrent(updateBalance, 5);
   keepCurrent(updateSales, 15);
+  keepCurrent(updateListings, 15);
+  keepCurrent(updateSellForm, 15);
+  keepCurrent(updateBackupNote, 60);
+  keepCurrent(updateTopics, 15);
   keepCurrent(updateChat, 15); // in case an update fails, or the stream is dead
   followStream(updateChat);
-
-  const me = await request('GET', '/shop/me').catch(showError);
-  if (me?.is_admin) {
-    enableAdmin(me.cash_account);
-    keepCurrent(updateBackupNote, 60);
-  }
-  keepCurrent(updateListings, 15);
 }
 
 if (!navigator.locks || !AbortSignal.timeout) {

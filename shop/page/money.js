@@ -5,6 +5,7 @@ const maxAmount = 1_000_000_000;
 
 export const walletOf = (login) => `acct_${login}:${currency}`;
 export const won = (amount) => `₩${BigInt(amount).toLocaleString('en')}`;
+export const priceTag = (price) => (price ? won(price) : 'Free');
 
 // A field of the type "number" would drop letters, and turn 3만 (30,000) into 3.
 export function parseAmount(text) {

@@ -1,20 +1,19 @@
 // This file finds the user's neighborhood. Geo turns a position into a region, and search reads
 // only that region's index. The browser stores the position, as new borders may have other IDs.
 
-import { isDemo, onCode, request, storage, user } from './api.js';
+import { isDemo, onCode, recall, request, store } from './api.js';
 import { ui } from './ui.js';
 
 // A shop without borders has only this region. If it gets borders, those listings show in all.
 export const everywhere = { id: 'everywhere', name: 'your neighborhood' };
 
-const positionKey = `position ${user}`;
-ui.place.value = storage[positionKey] ?? ui.place.value;
+ui.place.value = recall('position') ?? ui.place.value;
 let hasAsked = false;
 let last; // the region that findRegion has found, and its position
 
 // Asks geo only if the user has moved, so that the listings stay current while geo is down.
 export const recallRegion = () =>
-  last && last.position === storage[positionKey] ? last.region : findRegion();
+  last && last.position === recall('position') ? last.region : findRegion();
 
 // Returns the user's region. With fewer than two regions, it needs no position.
 export async function findRegion() {
@@ -23,7 +22,7 @@ export async function findRegion() {
   const hasChoice = items.length > 1;
   ui.move.hidden = !hasChoice || isDemo;
   ui.place.hidden = !hasChoice || !isDemo;
-  const position = storage[positionKey];
+  const position = recall('position');
   if (!ui.move.hidden && !position) {
     if (!hasAsked) ui.move.click(); // Nothing waits for that, as the user may ignore the question.
     hasAsked = true;
@@ -37,8 +36,8 @@ export async function findRegion() {
 // Stores the user's current position. If this fails, they keep their neighborhood.
 export async function move() {
   const position = isDemo ? ui.place.value : await askBrowser();
-  await lookUp(position); // This also throws if the user has left in the meantime.
-  storage[positionKey] = position;
+  await lookUp(position);
+  store('position', position);
 }
 
 async function lookUp(position) {

@@ -1,38 +1,74 @@
 // This file has the form that creates or edits a listing.
 
-import { onCode, request, user } from './api.js';
+import { onCode, recall, request, store, user } from './api.js';
 import { checkLength } from './errors.js';
 import { parseAmount, won } from './money.js';
 import { findRegion } from './place.js';
-import { action, element, showStatus, ui } from './ui.js';
+import { announceChange, inTurns, isolated, showStatus, submission, ui } from './ui.js';
+
+const form = ui.sell;
+const fields = [form.item, form.price, form.description];
 
 // The form keeps one key until it is saved or canceled. So neither a retry nor a correction after
 // an error lists an item twice, and an edit keeps the listing's conversations.
 let key;
 let edited; // the listing that the form replaces, as the user has seen it
 
-function startListing(editedKey, listing) {
-  key = editedKey;
-  edited = listing;
+const readTexts = () => fields.map(({ value }) => value);
+const textsOf = (listing) =>
+  listing ? [listing.title, String(listing.price ?? 0), listing.body ?? ''] : ['', '', ''];
+const hasTextOf = (listing) => textsOf(listing).every((text, i) => text === fields[i].value);
+const isChanged = () => !hasTextOf(edited);
+const storeDraft = () => store('listing', isChanged() && { key, edited, texts: readTexts() });
+
+function showDraft(draft) {
+  ({ key, edited } = draft);
+  (draft.texts ?? textsOf(edited)).forEach((text, i) => (fields[i].value = text));
   ui.sellHeading.textContent = edited ? 'Edit your listing' : 'Sell an item';
   ui.save.textContent = edited ? 'Save' : 'Sell';
+  if (!edited && document.activeElement === ui.cancel) ui.save.focus();
   ui.cancel.hidden = !edited;
+  ui.sellNote.textContent = '';
+  storeDraft();
 }
 
 export function editListing(editedKey, listing) {
-  const form = ui.sell;
-  if (form.inert) throw new Error('Wait until your previous listing is saved.');
-  const hasText = form.item.value || form.price.value || form.description.value;
-  if (hasText && !confirm('Discard the listing that you have not saved?')) return;
-  startListing(editedKey, listing);
-  form.item.value = listing.title;
-  form.price.value = listing.price ?? 0;
-  form.description.value = listing.body ?? '';
+  if (form.ariaBusy) throw new Error('Wait until your previous listing is saved.');
+  if (isChanged() && !confirm('Discard the listing that you have not saved?')) return;
+  showDraft({ key: editedKey, edited: listing });
   form.item.focus({ preventScroll: true });
   form.scrollIntoView({ block: 'nearest' });
 }
 
+export function closeEdit(id) {
+  if (edited?.id === id && !form.ariaBusy) showDraft({});
+}
+
 const getStored = () => request('GET', `/search/documents/${user}:${key}`);
+
+function showSaved() {
+  showStatus(isolated(form.item.value), edited ? ' is saved.' : ' is for sale.');
+  if (!edited) dispatchEvent(new Event('newlisting'));
+  showDraft({});
+  announceChange();
+}
+
+// The form's listing can be gone. It can also be stored after a reload or an error, because only
+// an earlier attempt's response may have been lost.
+export const updateSellForm = inTurns(ui.sellNote, async () => {
+  const checkedKey = key;
+  if (!key) return;
+  const stored = await getStored().catch(onCode('unknown', () => undefined));
+  if (key !== checkedKey || form.ariaBusy) return;
+  if (edited && !stored) {
+    if (isChanged()) throw new Error('This listing is sold or deleted, so you cannot save it.');
+    showDraft({});
+  } else if (stored && isChanged() && hasTextOf(stored)) {
+    showSaved();
+  } else if (stored && !edited) {
+    showDraft({ key, edited: stored, texts: readTexts() });
+  }
+});
 
 // An edited listing stays in its region, unless the current borders lack that.
 function put(listing) {
@@ -47,7 +83,7 @@ function put(listing) {
 
 // Shows what the listing has become, for example in another window, before the form replaces that.
 async function askToReplace(listing) {
-  dispatchEvent(new Event('listingschange'));
+  announceChange();
   const stored = await getStored();
   const question = 'This listing has changed since you pressed Edit. Replace it with your text?';
   if (!confirm(`${question}\n\n${stored.title}\n${won(stored.price ?? 0)}\n${stored.body ?? ''}`)) {
@@ -58,27 +94,27 @@ async function askToReplace(listing) {
   return put(listing);
 }
 
-// A retry can get an error, such as a 429, although an earlier attempt has succeeded.
-async function throwUnlessStored(error, { title, body, price }) {
-  if (!error.status) throw error; // The page has not sent it.
-  const stored = await getStored().catch(() => ({}));
-  if (stored.title !== title || stored.price !== price || (stored.body ?? '') !== body) throw error;
-}
-
-ui.sell.onsubmit = action(async (form) => {
-  const title = form.item.value;
-  const listing = { title, body: form.description.value, price: parseAmount(form.price.value) };
-  checkLength('description', listing.body, 4096); // as in shop.go
+form.onsubmit = submission('Saving your listing…', async () => {
+  const price = parseAmount(form.price.value);
+  checkLength('description', form.description.value, 4096); // as in shop.go
+  const isFirstPress = !key;
   key ??= crypto.randomUUID();
-  form.inert = true; // The reset would erase any text that is typed in the meantime.
+  form.price.value = price;
+  storeDraft();
   try {
-    await put(listing).catch((error) => throwUnlessStored(error, listing));
-  } finally {
-    form.inert = false;
+    await put({ title: form.item.value, body: form.description.value, price });
+    showSaved();
+  } catch (error) {
+    announceChange();
+    if (edited || error.code !== 'listing-sold') throw error;
+    showDraft(isFirstPress ? {} : { texts: readTexts() }); // The next item needs a new key.
+    showStatus('An earlier attempt has listed your item, and it is already sold.',
+      isFirstPress ? '' : ' If the form now has another item, press Sell again.');
   }
-  showStatus(element('bdi', {}, title), edited ? ' is saved.' : ' is for sale.');
-  form.reset();
-  dispatchEvent(new Event('listingschange'));
 });
 
-ui.sell.onreset = () => startListing();
+ui.cancel.onclick = () => closeEdit(edited.id);
+form.oninput = storeDraft;
+addEventListener('pagehide', () => isChanged() && storeDraft()); // Another tab may replace it.
+addEventListener('listingschange', updateSellForm);
+if (recall('listing')) showDraft(recall('listing'));

@@ -8,6 +8,20 @@ export const ui = Object.fromEntries(withID.map((found) => [found.id, found]));
 
 export const showStatus = (...content) => ui.status.replaceChildren(...content);
 export const showOutage = (isDown) => ui.outage.toggleAttribute('hidden', !isDown);
+export const announceChange = () => dispatchEvent(new Event('listingschange'));
+
+// The banner follows the user only until their next gesture, or it would cover a phone's page.
+const watched = { subtree: true, childList: true, attributeFilter: ['hidden'] };
+new MutationObserver(() => ui.banner.classList.add('pinned')).observe(ui.banner, watched);
+for (const gesture of ['click', 'wheel', 'touchmove']) {
+  addEventListener(gesture, () => ui.banner.classList.remove('pinned'), { capture: true });
+}
+
+// Shows what the page is waiting for. Unlike the status, this stays during other actions.
+export function showWaiting(text, promise) {
+  const line = ui.waiting.appendChild(element('p', { className: 'note' }, text));
+  return promise.finally(() => line.remove());
+}
 
 export function showError(error) {
   if (error.name !== 'AbortError') showStatus(explain(error)); // Otherwise its user has left.
@@ -38,6 +52,16 @@ export const action = (work) => async (event) => {
   target.ariaBusy = null;
 };
 
+// Like action, for a form that changes something. Its fields are read-only until the outcome is
+// known, or the user would take that for the outcome of their newer text.
+export const submission = (text, work) => action((form) => {
+  const setReadOnly = (readOnly) => [...form].forEach((field) => (field.readOnly = readOnly));
+  setReadOnly(true);
+  return showWaiting(text, work(form)).finally(() => setReadOnly(false));
+});
+
+// A title is isolated, so that a right-to-left mark in it cannot reorder the text around it.
+export const isolated = (title) => element('bdi', {}, title);
 export const button = (label, work) => element('button', { onclick: action(work) }, label);
 
 // Each line is its own block, so that a right-to-left mark in a title cannot reorder the other.

@@ -3,7 +3,10 @@
 import { isDemo, onCode, request, user } from './api.js';
 import { chatAbout } from './chat.js';
 import { walletOf, won } from './money.js';
-import { button, dateAndTime, element, inTurns, row, showRows, showStatus, ui } from './ui.js';
+import {
+  announceChange, button, dateAndTime, inTurns, isolated, row, showRows, showStatus, showWaiting,
+  ui,
+} from './ui.js';
 
 const maxSales = 200; // as in shop.go
 let balance;
@@ -33,22 +36,23 @@ export const updateSales = inTurns(ui.salesNote, async () => {
 
 function createRow({ listing, title = 'Item', price, seller, buyer, time }) {
   const payment = seller === user ? `${buyer} paid you` : `You paid ${seller}`;
-  const details = [time ? `${dateAndTime(time)} · ` : '', element('bdi', {}, title)];
+  const details = [time ? `${dateAndTime(time)} · ` : '', isolated(title)];
   return row(`${payment} ${won(price)}`, details, button('Chat', () => chatAbout(listing)));
 }
 
 function announce([newest, ...others]) {
   if (!newest) return;
-  const title = element('bdi', {}, newest.title ?? 'an item');
+  const title = isolated(newest.title ?? 'an item');
   const more = others.length > 0 ? ` You have also sold ${others.length} more.` : '';
   showStatus(`${newest.buyer} paid you ${won(newest.price)} for `, title, `.${more}`);
-  dispatchEvent(new Event('listingschange'));
+  announceChange();
 }
 
 // The question has the description, because an update may have replaced the row that the user read.
 export async function buy({ id, price, title, body = '', version }) {
   if (!confirm(`Pay ${won(price)} for this item?\n\n${title}\n${body}`)) return;
-  await request('POST', '/shop/purchases', { listing: id, price, version });
-  showStatus('You have bought ', element('bdi', {}, title), '.');
+  const waiting = `Your payment of ${won(price)} is pending… You will pay only once.`;
+  await showWaiting(waiting, request('POST', '/shop/purchases', { listing: id, price, version }));
+  showStatus('You have bought ', isolated(title), '.');
   updateBalance();
 }

@@ -86,8 +86,12 @@ func (p *tab) setLongitude(degrees float64) {
 // setPositionPermission answers the browser's question, and puts the user at 3° east.
 func (p *tab) setPositionPermission(setting browser.PermissionSetting) {
 	p.setLongitude(3)
+	p.setPermission("geolocation", setting)
+}
+
+func (p *tab) setPermission(name string, setting browser.PermissionSetting) {
 	devTools(p, browser.SetPermission, browser.SetPermissionParams{
-		Permission:       &browser.PermissionDescriptor{Name: "geolocation"},
+		Permission:       &browser.PermissionDescriptor{Name: name},
 		Setting:          setting,
 		BrowserContextID: chromedp.FromContext(p.ctx).BrowserContextID,
 	})
@@ -230,6 +234,12 @@ func (p *tab) updateListings() {
 func (p *tab) updateAll() {
 	p.t.Helper()
 	p.runJS(`document.dispatchEvent(new Event('visibilitychange'))`)
+}
+
+// stopPolling makes the page look hidden, so that only its own actions and the stream update it.
+func (p *tab) stopPolling() {
+	p.t.Helper()
+	p.runJS(`Object.defineProperty(document, 'hidden', { value: true })`)
 }
 
 func (p *tab) chooseScope(scope string) {

@@ -55,30 +55,42 @@ func TestShopShowsMoreListings(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 350)
 	anna.showsListings(100, "Cup 250")
+	anna.stopPolling()
 	anna.pressWithKeyboard("more")
 	anna.showsListings(200, "Cup 150")
 	anna.wantJS("document.activeElement === listings.children[99]", "true")
 	anna.wantJS("document.documentElement.scrollWidth <= innerWidth", "true")
 
-	// An update keeps both pages. An edit moves a row to the top, and a deletion adds the next oldest.
+	// An update keeps both pages. An edit moves a row to the top, and a deletion removes its row.
 	shop.list("admin:160", "Mug", 1)
 	shop.admin.Delete("/search/documents/admin:151").Want(204)
-	anna.updateAll()
-	anna.showsListings(200, "Cup 149")
+	anna.updateListings()
+	anna.showsListings(199, "Cup 150")
 
-	// New listings do not move the row that the user is reading.
+	// New listings do not move the row that the user is reading, and push none out.
 	anna.runJS(geometryJS)
 	anna.runJS(`listings.children[150].lastChild.focus(), rememberRow(listings.children[150])`)
 	shop.listMany("Plate", 3)
-	anna.updateAll()
-	anna.showsListings(200, "Cup 153")
+	anna.updateListings()
+	anna.showsListings(202, "Cup 150")
 	anna.wantJS("hasMoved()", "false")
 	anna.wantJS("document.activeElement === listings.children[153].lastChild", "true")
 
+	// The list ends in the same place if the rows on both sides of its end are gone.
+	shop.list("admin:150", "Bowl", 1)
+	shop.admin.Delete("/search/documents/admin:149").Want(204)
+	anna.updateListings()
+	anna.showsListings(202, "Cup 152")
+
+	anna.runJS(`sent.length = 0`)
 	anna.pressWithKeyboard("more")
-	anna.showsListings(300, "Cup 52")
+	anna.showsListings(302, "Cup 49")
+	anna.wantJS(`sent.filter((route) => route.includes('/search/')).length`, "1")
 	anna.pressWithKeyboard("more")
-	anna.showsListings(352, "Cup 0")
+	anna.showsListings(351, "Cup 0")
+	shop.listMany("Fork", 2)
+	anna.updateListings()
+	anna.showsListings(353, "Cup 0")
 	anna.wantJS("more.checkVisibility()", "false")
 
 	anna.search("cup")
@@ -96,7 +108,7 @@ func TestShopOnePageOfListings(t *testing.T) {
 func TestShopSearchWhilePagesLoad(t *testing.T) {
 	t.Parallel()
 	_, anna := openSellersPhone(t, 350)
-	anna.runJS(`held = /cursor/, more.click()`)
+	anna.runJS(`held = /cursor=./, more.click()`)
 	anna.waitFor("the second page's request", `waiting.length === 1`)
 	anna.submit("#search", "q", "cup 8")
 	anna.submit("#search", "q", "cup 7") // The previous search is still waiting.
@@ -104,7 +116,7 @@ func TestShopSearchWhilePagesLoad(t *testing.T) {
 	anna.showsListings(1, "Cup 7")
 
 	anna.search("")
-	anna.runJS(`held = /cursor/, more.click()`)
+	anna.runJS(`held = /cursor=./, more.click()`)
 	anna.waitFor("the second page's request", `waiting.length === 1`)
 	anna.runJS(`search.requestSubmit(), release()`)
 	anna.updateListings()

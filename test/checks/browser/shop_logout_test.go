@@ -181,7 +181,6 @@ func TestShopOldTabDoesNotActAsNextUser(t *testing.T) {
 func TestShopChangePassword(t *testing.T) {
 	t.Parallel()
 	inBothModes(t, func(t *testing.T, shop runningShop) {
-		const newPassword = "rainy night in busan"
 		shop.addUser("anna")
 		anna, otherDevice := shop.visit("anna"), shop.visit("anna")
 		otherDevice.typeSecrets()
@@ -192,7 +191,7 @@ func TestShopChangePassword(t *testing.T) {
 		anna.shows("#status", "A password needs at least 15 characters.")
 		anna.runJS(loseResponsesJS)
 		anna.submit("#changePassword", "current", product.Password, "password", newPassword)
-		anna.shows("#status", "Your password is changed")
+		anna.shows("#status", "Your password is now")
 		anna.wantJS(fieldsJS, "anna")
 
 		otherDevice.shows("#status", "Your session has ended.")

@@ -182,18 +182,18 @@ func TestShopConversations(t *testing.T) {
 		return "/chat/rooms/" + product.Decode[struct{ ID string }](reply).ID + "/messages"
 	}
 
-	// A room from 0.7.0 is reused, even after the title has changed.
+	// A room from 0.7.0 is reused, and shows the current title.
 	boAPI := shop.logIn("bo")
 	boAPI.Post(createRoom(boAPI, "room:anna:bike", "Old bike", "anna"), `{"text":"Hello"}`).Want(201)
 	bo.shows("#listings li", "Bike")
-	bo.shows("#rooms", "anna: Old bike")
+	bo.shows("#rooms", "anna: Bike")
 	bo.waitFor("no mark for their own message", `unread.hidden`)
 	bo.press("#listings button")
 	bo.shows("#messages", "Hello")
 
 	// A mark stays until the user has the room on the screen.
 	anna.reload()
-	anna.shows("#rooms", "● bo: Old bike")
+	anna.shows("#rooms", "● bo: Bike")
 	anna.shows("#listings", "Cup")
 	anna.waitFor("no open room", `chat.hidden && unread.getBoundingClientRect().bottom < 200`)
 	anna.openUnread()
@@ -251,7 +251,7 @@ func TestShopConversations(t *testing.T) {
 		`!roomsLimit.hidden && rooms.selectedIndex === rooms.length - 1`)
 	bo.submit("#send", "text", "My address")
 	bo.shows("#messages", "My address")
-	bo.waitFor("the same room", `rooms.selectedOptions[0].text === 'anna: Old bike'`)
+	bo.waitFor("the same room", `rooms.selectedOptions[0].text.startsWith('anna')`)
 }
 
 // serveEditedPage returns the URL of a proxy for the shop that replaces a string in the page.

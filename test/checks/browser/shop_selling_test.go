@@ -75,6 +75,7 @@ func TestShopEditOwnListings(t *testing.T) {
 
 		// An edit does not undo the administrator's removal.
 		anna.pressInRow("listings", "Lamp", "Edit")
+		anna.retype("#sell [name=description]", "Bright")
 		shop.visit("admin").pressInRow("listings", "Lamp", "Remove")
 		anna.press("#save")
 		anna.shows("#status", "This item is no longer for sale.")
@@ -184,6 +185,7 @@ func TestShopAdministrator(t *testing.T) {
 		admin.wantJS(`/Chat|Buy/.test(listings.textContent)`, "false")
 		admin.pressInRow("listings", "Spam", "Remove")
 		admin.showsTitles("Cup")
+		admin.shows("#status", "Spam is off the market.")
 		anna.updateAll()
 		anna.showsTitles()
 
@@ -195,16 +197,17 @@ func TestShopAdministrator(t *testing.T) {
 			{"anna", "5만", "r-1", "in digits"},
 			{"anna", "0", "r-1", "at least ₩1"},
 			{"anna", "5000", "영수증 1", "ASCII characters"},
-			{" Anna", "5,000", "r-1 ", "You have deposited ₩5,000 for anna."},
+			{" Anna", "5,000", "r-1 ", "You deposited ₩5,000 for anna on "},
 			{"anna", "5000", "r-1", "already deposited"},
 			{"anna", "6000", "r-1", "Nothing was deposited"},
+			{"anna", "5000", "R-1", "Nothing was deposited"},
 		} {
 			admin.submit("#deposit", "login", c.login, "amount", c.amount, "receipt", c.receipt)
 			admin.shows("#status", c.want)
 		}
 		admin.runJS(loseResponsesJS)
 		admin.submit("#deposit", "login", "anna", "amount", "70", "receipt", "r-2")
-		admin.shows("#status", "deposited")
+		admin.shows("#status", "You deposited ₩70 for anna")
 		shop.admin.Get("/pay/accounts/acct_anna:KRW").Want(200).WantText(`"105070"`)
 
 		admin.submit("#resetCode", "login", "ana")

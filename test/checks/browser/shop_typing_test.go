@@ -111,7 +111,7 @@ func TestShopSlowResponsesKeepLaterText(t *testing.T) {
 	anna.runJS(`search.q.focus()`)
 	anna.insert("Pia")
 	anna.startSyllable("ㄱ")
-	anna.wantJS("sell.inert", "true") // The success would erase new text there.
+	anna.wantJS("sell.item.readOnly", "true") // The success would erase new text there.
 	anna.runJS(`release()`)
 	anna.shows("#listings li", "Desk\n₩500")
 	anna.insert("감")
@@ -158,6 +158,7 @@ func TestShopCorrectionListsNothingTwice(t *testing.T) {
 		anna.runJS(`isLosing = false, rejected = /PUT/, waiting.pop()()`)
 	}
 	anna.runJS(loseListingsJS)
+	anna.stopPolling()
 	sellAndGet429("<b>Sofa", "")
 	anna.shows("#status", "<b>Sofa is for sale.")
 	anna.waitFor("an empty form", `sell.item.value === '' && !outage.checkVisibility()`)
@@ -167,7 +168,7 @@ func TestShopCorrectionListsNothingTwice(t *testing.T) {
 	sellAndGet429("Bike", "|documents")
 	anna.waitFor("the check", `waiting.length > 0`)
 	anna.runJS(`rejected = /documents/, release()`)
-	anna.shows("#status", "too many attempts")
+	anna.shows("#status", "too many attempts. Wait a few minutes, and try again. An earlier attempt may")
 	anna.retypeAndEnter("#sell [name=item]", "Red bike")
 	anna.showsTitles("Red bike", "<b>Sofa")
 	found := product.Decode[struct{ Items []any }](shop.admin.Get("/search/search"))

@@ -73,9 +73,8 @@ func TestShopChatWhilePayHangs(t *testing.T) {
 		for round := range 2 { // The second page starts during the outage.
 			anna.choose(room)
 			anna.showsTitles("Bike")
-			// A hidden page does not poll, so only the stream can deliver the messages.
 			anna.updateAll()
-			anna.runJS(`Object.defineProperty(document, 'hidden', { value: true })`)
+			anna.stopPolling() // Only the stream can deliver the messages.
 			for n := range 3 {
 				text := fmt.Sprint("Offer ", round, n)
 				room.say(text)

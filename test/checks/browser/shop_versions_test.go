@@ -31,8 +31,7 @@ func TestShopBuyerPaysOnlyForTheDescriptionThatTheySaw(t *testing.T) {
 	bo := shop.visit("bo")
 	bo.shows("#listings", "With a helmet")
 	bo.runJS(`window.buyBike = listings.querySelector('button:last-of-type')`)
-	// A hidden page does not poll, so only the purchase can update the row.
-	bo.runJS(`Object.defineProperty(document, 'hidden', { value: true })`)
+	bo.stopPolling() // Only the purchase can update the row.
 
 	shop.describeBike(anna, "Only the empty box")
 	bo.runJS(`confirm = (text) => window.question = text, buyBike.click()`)
