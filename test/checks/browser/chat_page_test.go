@@ -94,7 +94,85 @@ func TestChatPage(t *testing.T) {
 		p.showsOnly("minji: "+markup, "junho: "+korean)
 		p.checkConsole()
 	}
+	minji.wantJS(`/\d+\/\d+\/\d+/.test(messages.querySelector('small').innerText)`, "true") // a date
 	minji.checkAccessibility("room")
+}
+
+func TestChatPageExplainsErrors(t *testing.T) {
+	t.Parallel()
+	chat := product.StartService(t, "chat")
+	p := openChat(t, chat.URL()+keyFragment(t, chat), "minji", "junho")
+	room := eval[string](p.tab, `rooms.value`)
+	for fragment, want := range map[string]string{
+		"user=민지":                 "Use only a-z",
+		"user=minji&room=missing": "This room does not exist",
+		"user=hana&room=" + room:  "This user is not in this room.",
+	} {
+		p.runJS(`location.hash = ` + quoted(fragment))
+		p.shows("#status", want)
+	}
+
+	// A view that keeps failing must not use up the browser's six connections.
+	p.runJS(interceptJS)
+	p.runJS(`location.hash = 'user=minji&room=other'`)
+	p.waitFor("seven attempts", `sent.filter((route) => route === 'GET stream').length >= 7`)
+	p.shows("#status", "This room does not exist")
+
+	p.runJS(`location.hash = ` + quoted("user=minji&room="+room))
+	p.waitFor("the room", `chat.checkVisibility()`)
+	p.retypeAndEnter("#send input", strings.Repeat("가", 2731))
+	p.shows("#status", "Shorten the message")
+	p.wantJS(`send.text.value.length`, "2731")
+}
+
+func (p chatTab) chooseRoom(id string) {
+	p.t.Helper()
+	p.choose(shopRoom{ID: id})
+	p.waitFor("the room", `chat.checkVisibility() && rooms.options[0].value === `+quoted(id))
+}
+
+func TestChatPageKeepsDraftsAndMarksInTheirRooms(t *testing.T) {
+	t.Parallel()
+	chat := product.StartService(t, "chat")
+	p := openChat(t, chat.URL()+keyFragment(t, chat), "minji", "junho")
+	first := eval[string](p.tab, `rooms.value`)
+	createRoom := func(owner string) string {
+		reply := chat.ClientAs(t, owner).Post("/rooms", `{"kind":"group","members":["minji"]}`)
+		return product.Decode[shopRoom](reply.Want(201)).ID
+	}
+	const labelsJS = `[...rooms.options].map(({ text }) => text).sort().join()`
+	second := createRoom("hana")
+	chat.ClientAs(t, "hana").Post("/rooms/"+second+"/messages", `{"text":"Hi"}`).Want(201)
+	p.waitFor("a mark", labelsJS+` === 'junho,● hana'`)
+	third := createRoom("sora")
+	p.waitFor("the same mark", labelsJS+` === 'junho,sora,● hana'`)
+
+	p.retype("#send input", "주")
+	p.startSyllable("소")
+	p.chooseRoom(third)
+	p.wantJS(`send.text.value`, "")
+	p.wantJS(labelsJS, "junho,sora,● hana")
+	p.chooseRoom(second)
+	p.showsOnly("hana: Hi")
+
+	// A message that fails late returns to its own room.
+	p.runJS(interceptJS)
+	p.runJS(`held = rejected = /POST/`)
+	p.say("For hana")
+	p.chooseRoom(first)
+	p.runJS(`release()`)
+	p.shows("#status", "Chat could not do that")
+	p.wantJS(`send.text.value`, "주소")
+	p.wantJS(labelsJS, "hana,junho,sora")
+
+	// So does one that a reload interrupts.
+	p.runJS(`held = /POST/`)
+	p.say("!")
+	p.insert("네")
+	p.reload()
+	p.waitFor("both texts", `send.text.value === '주소! 네'`)
+	p.chooseRoom(second)
+	p.wantJS(`send.text.value`, "For hana")
 }
 
 func TestChatPageKeepsTheKeyOfItsLink(t *testing.T) {
