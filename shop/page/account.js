@@ -1,7 +1,7 @@
 // This file logs users in and out, and changes their password.
 
 import {
-  hasLeft, logIn, logOut, onCode, postAsVisitor, reload, request, signal, tokens, user,
+  hasLeft, logIn, logOut, onCode, postAsVisitor, request, revokeSession, signal, tokens, user,
 } from './api.js';
 import { hasUnsentMessages } from './chat.js';
 import { action, showError, showOutage, showStatus, showWaiting, submission, ui } from './ui.js';
@@ -20,7 +20,7 @@ signal.addEventListener('abort', () => {
 });
 
 function followOtherTabs() {
-  if (hasLeft() && tokens().user) reload();
+  if (hasLeft() && tokens().user) location.reload();
 }
 addEventListener('storage', followOtherTabs);
 addEventListener('pageshow', followOtherTabs); // A page in the back/forward cache misses events.
@@ -38,10 +38,14 @@ addEventListener('hashchange', () => showStatus()); // An error about the previo
 // Password managers need these forms' autocomplete, with which Back would restore their text.
 addEventListener('pagehide', () => [ui.login, ui.recover].forEach((form) => form.reset()));
 
+const finishLogout = () =>
+  showWaiting('Keep this tab open to finish the logout…', revokeSession());
+if (sessionStorage.toRevoke) finishLogout();
+
 ui.logout.onclick = action(() => {
   if (hasUnsentMessages() && !confirm('Log out, and lose your unsent messages?')) return;
-  const waiting = 'Revoking your session… Leave this tab open until the shop responds.';
-  showWaiting(waiting, logOut()).catch(console.warn);
+  logOut();
+  finishLogout();
   showStatus('You have logged out.');
 });
 
@@ -85,5 +89,6 @@ ui.changePassword.onsubmit = submission('Changing your password…', async (form
       throw new Error('The current password is wrong.');
     }));
   form.reset();
-  showStatus('Your password is now the one from “New password”. Other devices are logged out.');
+  showStatus('What you typed under “New password” is now your password. ' +
+    'Your other devices are logged out.');
 });

@@ -65,7 +65,8 @@ ui.deposit.onsubmit = submission('Depositing…', async (form) => {
   const transfer = { from: me.cash_account, to, amount: { amount: String(amount), currency } };
   const { isReplayed, created_at } = await request('POST', '/pay/transfers', transfer, receipt)
     .catch(onCode('idempotency-key-reused', () => {
-      throw new Error('Nothing was deposited, because another transfer has used this receipt.');
+      throw new Error('Nothing was deposited, because this receipt was already used with another ' +
+        'login, amount or letter case. Check it, because a new number could pay twice.');
     }));
   form.reset();
   // The time also reveals an earlier deposit after a retry, which isReplayed cannot.

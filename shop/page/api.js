@@ -15,7 +15,6 @@ const session = new AbortController();
 export const { signal } = session;
 export const { user } = tokens();
 let visitorsRequest = new AbortController();
-let revocation = Promise.resolve();
 
 // Reports whether the page's user has left, and aborts the signal if so.
 export function hasLeft() {
@@ -128,12 +127,9 @@ export async function postAsVisitor(path, body) {
 export const onCode = (code, handle) => (error) =>
   error.code === code ? handle(error) : Promise.reject(error);
 
-// Only this page still has the tokens of a user who has logged out, so it must revoke them first.
-export const reload = () => revocation.finally(() => location.reload());
-
 export async function logIn(login, password) {
   storage.tokens = JSON.stringify(await postAsVisitor('/auth/login', { login, password }));
-  await reload();
+  location.reload();
 }
 
 function forgetUser() {
@@ -141,22 +137,23 @@ function forgetUser() {
   session.abort();
 }
 
-// Clears the browser first, and then revokes the session as soon as the server is reachable.
+// Clears the browser without the network. Only this tab keeps the tokens, for revokeSession.
 export function logOut() {
   throwIfLeft();
-  const lastTokens = tokens();
+  const { access_token, refresh_token } = tokens();
   forgetUser();
-  revocation = revokeSession(lastTokens);
-  return revocation;
+  sessionStorage.toRevoke = JSON.stringify({ access_token, refresh_token });
 }
 
-async function revokeSession({ access_token, refresh_token }) {
+// Finishes a logout as soon as the shop is reachable. Call it again after a reload.
+export async function revokeSession() {
+  const { access_token, refresh_token } = JSON.parse(sessionStorage.toRevoke);
   const revoke = (token) =>
     fetchWithRetries('/auth/logout', { method: 'POST', headers: bearer(token), keepalive: true });
   const { status } = await revoke(access_token);
-  if (status !== 401) return;
-  const renewed = await exchange(refresh_token);
-  if (renewed.status === 200) await revoke(renewed.body.access_token);
+  const renewed = status === 401 ? await exchange(refresh_token) : undefined;
+  if (renewed?.status === 200) await revoke(renewed.body.access_token);
+  delete sessionStorage.toRevoke;
 }
 
 // Calls onChange when events arrive. A stream starts with one, so the page also finds what it has

@@ -144,6 +144,7 @@ function openRoom(room = {}) {
   field.blur(); // This completes a Korean syllable, or it would continue in the next room.
   field.value = recall(`draft ${room.id}`) ?? '';
   open = { room, messages: [] };
+  store('room', { id: room.id, name: room.name, members: room.members });
   ui.chat.hidden = !room.id;
   showChat();
   showField();
@@ -235,4 +236,8 @@ addEventListener('listingschange', updateTopics);
 addEventListener('scroll', markRead);
 addEventListener('resize', markRead);
 addEventListener('storage', showRooms); // Another tab may have read a room.
-[...unsent].filter(({ rejection }) => !rejection).forEach(send); // after a reload
+
+// Continue the work that a reload has interrupted.
+const lastRoom = recall('room') ?? {};
+if (recall(`draft ${lastRoom.id}`) || listUnsent(lastRoom).length > 0) openRoom(lastRoom);
+[...unsent].filter(({ rejection }) => !rejection).forEach(send);

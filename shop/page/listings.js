@@ -8,7 +8,7 @@ import { everywhere, findRegion, move, recallRegion } from './place.js';
 import { closeEdit, editListing } from './sell.js';
 import {
   action, announceChange, button, element, inTurns, isolated, row, showError, showRows, showStatus,
-  ui,
+  showWaiting, ui,
 } from './ui.js';
 import { buy } from './wallet.js';
 
@@ -91,7 +91,7 @@ function createRow(listing) {
 
 async function remove({ id, title }, path) {
   if (!confirm(`Take this listing off the market?\n\n${title}`)) return;
-  await request('DELETE', path).finally(announceChange);
+  await showWaiting('Removing the listing…', request('DELETE', path)).finally(announceChange);
   closeEdit(id);
   showStatus(isolated(title), ' is off the market.');
 }
@@ -144,7 +144,7 @@ ui.more.onclick = action(() => {
 
 ui.samples.onclick = action(async () => {
   await request('POST', '/demo/samples', { region: (await findRegion()).id });
-  showStatus('Each sample is sold once in each neighborhood. Their seller never replies.');
+  showStatus('You can buy each sample once per neighborhood. Its seller does not reply in chat.');
   ui.search.reset();
   searchNearby();
 });

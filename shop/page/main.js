@@ -29,7 +29,8 @@ function showMarket() {
   keepCurrent(updateListings, 15);
   keepCurrent(updateSellForm, 15);
   keepCurrent(updateBackupNote, 60);
-  keepCurrent(updateTopics, 15);
+  keepCurrent(updateTopics, 60); // This costs the shop one call for each conversation.
+  keepCurrent(() => ui.chat.hidden || updateTopics(), 15);
   keepCurrent(updateChat, 15); // in case an update fails, or the stream is dead
   followStream(updateChat);
 }

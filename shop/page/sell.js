@@ -61,12 +61,13 @@ export const updateSellForm = inTurns(ui.sellNote, async () => {
   const stored = await getStored().catch(onCode('unknown', () => undefined));
   if (key !== checkedKey || form.ariaBusy) return;
   if (edited && !stored) {
-    if (isChanged()) throw new Error('This listing is sold or deleted, so you cannot save it.');
+    if (isChanged()) throw new Error('This listing is sold or deleted. It can no longer change.');
     showDraft({});
   } else if (stored && isChanged() && hasTextOf(stored)) {
     showSaved();
   } else if (stored && !edited) {
     showDraft({ key, edited: stored, texts: readTexts() });
+    showStatus(isolated(stored.title), ' is for sale, so the form now edits that listing.');
   }
 });
 

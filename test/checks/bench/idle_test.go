@@ -16,7 +16,7 @@ import (
 )
 
 // BenchmarkIdlePages measures the cores that 500 visible pages of the shop use. Their users have ten
-// rooms each, and all further rooms belong to others.
+// rooms each, nine of them about a listing, and all further rooms belong to others.
 func BenchmarkIdlePages(b *testing.B) {
 	programs := product.ProgramDir(b)
 	users := signUpUsers(b, programs)
@@ -26,7 +26,8 @@ func BenchmarkIdlePages(b *testing.B) {
 		conn := dial(b.Context(), s.addr)
 		for n := range rooms - shopUsers() {
 			const room = `{"kind":"group","name":%q,"members":["user%d"]}`
-			conn.sendJSON(201, "POST /chat/rooms", s.token(conn, 0), room, shopText(n, 4), n/9)
+			key := fmt.Sprintf("Idempotency-Key: room:user%d:k%d\r\n", n/9, n)
+			conn.sendJSON(201, "POST /chat/rooms", s.token(conn, 0)+key, room, shopText(n, 4), n/9)
 		}
 		for user := range shopUsers() {
 			conn.sendJSON(204, "POST /shop/wallet", s.token(conn, user), "")
@@ -84,6 +85,9 @@ func showPage(ctx context.Context, s *system, conn *client, user int) {
 		}
 		s.get(conn, user, fmt.Sprintf("/pay/accounts/acct_user%d:KRW", user))
 		beats++
+		if beats%12 == 0 {
+			s.get(conn, user, "/shop/rooms")
+		}
 		if beats%3 == 0 {
 			s.get(conn, user, "/shop/sales")
 			s.get(conn, user, "/chat/rooms?limit=200")

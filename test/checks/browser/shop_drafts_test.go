@@ -37,7 +37,6 @@ func TestShopReloadKeepsMessagesAndDrafts(t *testing.T) {
 
 		anna.reload()
 		anna.wantJS(sellFormJS, "secret desk,,두 줄\n설명,Sell")
-		anna.choose(bike)
 		anna.waitFor("five sent messages", `messages.children.length === 5 && !unsent.checkVisibility()`)
 		anna.wantJS(`send.text.value`, "secret address")
 		anna.shows("#rooms", "(not sent) admin: Lamp")
@@ -101,7 +100,7 @@ func TestShopReloadWhileAListingIsSaved(t *testing.T) {
 	sellWithoutResponse("Lamp")
 	anna.runJS(`sell.item.value = 'Red lamp'`)
 	anna.reload()
-	anna.shows("#sellHeading", "Edit your listing")
+	anna.shows("#status", "Lamp is for sale, so the form now edits")
 	anna.wantJS(sellFormJS, "Red lamp,1000,,Save")
 	anna.press("#save")
 	anna.showsTitles("Red lamp", "Bike")

@@ -24,11 +24,12 @@ func (p *tab) typeSecrets() {
 	}
 }
 
-// wantForgotten checks that the page and the browser's storage have nothing of a user.
+// wantForgotten checks that the page and the browser's storage have nothing of a user, except for
+// the tokens of a session that is not yet revoked.
 func (p *tab) wantForgotten(login string) {
 	p.t.Helper()
 	p.waitFor("the login form", `entrance.checkVisibility()`)
-	p.wantJS(`localStorage.length + sessionStorage.length`, "0")
+	p.wantJS(`localStorage.length + sessionStorage.length - ('toRevoke' in sessionStorage)`, "0")
 	p.wantJS(`/`+login+`|secret|₩/.test(document.body.textContent + `+fieldsJS+`)`, "false")
 	p.wantJS(`document.title`, "Neighborhood market")
 }
@@ -117,7 +118,7 @@ func TestShopLogoutWhileOffline(t *testing.T) {
 
 		network.ForwardTo(shop.Addr)
 		shop.awaitRevocation(session)
-		anna.waitFor("the end of all retries", `!outage.checkVisibility()`)
+		anna.waitFor("the end of all retries", `!outage.checkVisibility() && !sessionStorage.length`)
 		anna.wantForgotten("anna")
 		read.wantTexts(t, "secret")
 	})
@@ -191,7 +192,7 @@ func TestShopChangePassword(t *testing.T) {
 		anna.shows("#status", "A password needs at least 15 characters.")
 		anna.runJS(loseResponsesJS)
 		anna.submit("#changePassword", "current", product.Password, "password", newPassword)
-		anna.shows("#status", "Your password is now")
+		anna.shows("#status", "is now your password")
 		anna.wantJS(fieldsJS, "anna")
 
 		otherDevice.shows("#status", "Your session has ended.")

@@ -79,7 +79,7 @@ func TestShopPasswordFormsClaimNoChange(t *testing.T) {
 	anna.retypeAndEnter("#changePassword [name=password]", "a third password in daegu")
 	anna.wantJS(`changePassword.password.value`, newPassword)
 	anna.runJS(`release()`)
-	anna.shows("#status", "Your password is now")
+	anna.shows("#status", "is now your password")
 	anna.wantJS(`document.querySelector('#waiting').innerText`, "")
 
 	anna.press("#logout")
@@ -104,13 +104,17 @@ func TestShopPasswordChangeAcrossARefresh(t *testing.T) {
 	}`)
 	anna.press("details:has(#changePassword) summary")
 	anna.submit("#changePassword", "current", product.Password, "password", newPassword)
-	anna.shows("#status", "Your password is now")
+	anna.shows("#status", "is now your password")
 }
 
-func TestShopNextLoginWaitsForTheRevocation(t *testing.T) {
+func TestShopRevocationSurvivesTheNextPage(t *testing.T) {
 	t.Parallel()
-	for _, where := range []string{"same tab", "other tab"} {
-		t.Run(where, func(t *testing.T) {
+	for name, leave := range map[string]func(runningShop, *tab){
+		"reload":             func(_ runningShop, p *tab) { p.reload() },
+		"login":              func(_ runningShop, p *tab) { p.logIn("bo") },
+		"login in other tab": func(s runningShop, p *tab) { p.openSiblingTab("bo", s.URL()).logIn("bo") },
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			shop := startShop(t)
 			shop.addUser("anna")
@@ -119,19 +123,11 @@ func TestShopNextLoginWaitsForTheRevocation(t *testing.T) {
 			session := eval[product.Tokens](anna, `JSON.parse(localStorage.tokens)`)
 			anna.runJS(interceptJS)
 			anna.runJS(`held = /logout/, logout.click()`)
-			anna.shows("#banner", "Revoking your session")
-
-			next := anna
-			if where == "other tab" {
-				next = anna.openSiblingTab("bo", shop.URL())
-			}
-			next.waitFor("the login form", `entrance.checkVisibility()`)
-			next.runJS(`login.login.value = 'bo', login.password.value = ` + quoted(product.Password))
-			next.runJS(`login.requestSubmit()`)
-			anna.waitFor("bo's tokens", `JSON.parse(localStorage.tokens).user === 'bo'`)
+			anna.shows("#banner", "Keep this tab open")
 			shop.Client(t).Bearer(session.Access).Get("/shop/sales").Want(200)
-			anna.runJS(`release()`) // This function would be gone after a reload.
-			anna.shows("#balance", "bo ·")
+
+			leave(shop, anna)
+			anna.waitFor("no stored tokens", `sessionStorage.length === 0`)
 			shop.Client(t).Bearer(session.Access).Get("/shop/sales").Want(401)
 		})
 	}

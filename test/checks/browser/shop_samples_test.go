@@ -34,7 +34,7 @@ func TestDemoSamples(t *testing.T) {
 	p.pressInRow("listings", "Desk lamp", "Buy")
 	p.shows("#balance", "₩92,000")
 	p.press("#samples")
-	p.shows("#status", "sold once")
+	p.shows("#status", "each sample once")
 	p.showsTitles("동화책 20권", "전기자전거", "City bike", "Oak bookshelf", "Rice cooker")
 }
 
