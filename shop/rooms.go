@@ -154,6 +154,9 @@ func (s *shop) readTopic(ctx context.Context, r room, user string) (topic, error
 		Price int64
 	}
 	err := s.callAs(ctx, user, "search", "GET /documents/"+t.Listing, "", "", &listing)
+	if err != nil && !hasCode(err, "unknown") {
+		return topic{}, err
+	}
 	t.Title, t.Price = listing.Title, listing.Price
 	last := s.sales.last(t.Listing)
 	switch {
@@ -164,10 +167,8 @@ func (s *shop) readTopic(ctx context.Context, r room, user string) (topic, error
 		if user == last.Seller || user == last.Buyer {
 			t.Buyer = last.Buyer
 		}
-	case hasCode(err, "unknown"):
-		t.State = "withdrawn"
 	case err != nil:
-		return topic{}, err
+		t.State = "withdrawn"
 	}
 	return t, nil
 }

@@ -97,7 +97,7 @@ func testTopics(c client) {
 
 	for _, route := range []string{"GET /documents", "GET /rooms"} {
 		c.setFault(&fault{route: route})
-		mia.want("GET /shop/rooms", "", 502, "")
+		noa.want("GET /shop/rooms", "", 502, "") // Otherwise each room would wait for a hung search.
 	}
 	c.setFault(nil)
 	for _, service := range []string{"chat", "search"} {
