@@ -57,6 +57,19 @@ func TestShopConversationShowsItsListing(t *testing.T) {
 	anna.wantJS(`[chat.hidden, topic.innerText]`, "false,")
 }
 
+func TestShopLateListingMovesNoField(t *testing.T) {
+	t.Parallel()
+	shop, anna := openSellersPhone(t, 0)
+	shop.list("bo:1", "Bike", 500)
+	anna.updateListings()
+	anna.runJS(geometryJS)
+	anna.runJS(`held = /GET .shop.rooms/`)
+	anna.pressInRow("listings", "Bike", "Chat")
+	anna.runJS(`rememberRow(send), release()`)
+	anna.shows("#topic", "For sale")
+	anna.wantJS(`[hasMoved(), isInSight(send.text)]`, "false,true")
+}
+
 func TestShopChatSectionShowsANewMessage(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 20)
