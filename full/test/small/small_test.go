@@ -121,8 +121,8 @@ func valueDiff(path string, got, want any, byType []string) string {
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(got)) {
 			field, ok := want.(map[string]any)[name]
-			if !ok && name == "version" {
-				continue // Only the small search gives a listing one.
+			if !ok && (name == "version" || name == "key") {
+				continue // Only the small services show a listing's version and a room's key.
 			}
 			if !ok {
 				return fmt.Sprintf("the full service has no %s.%s", path, name)
