@@ -69,7 +69,7 @@ ui.deposit.onsubmit = submission('Depositing…', async (form) => {
         'login, amount or letter case. Check it, because a new number could pay twice.');
     }));
   form.reset();
-  // The time also reveals an earlier deposit after a retry, which isReplayed cannot.
+  // After a retry, the page cannot tell whether the deposit is new, so it always shows the time.
   const details = `${won(amount)} for ${login} on ${dateAndTime(created_at)}`;
   if (isReplayed) showStatus(`The receipt ${receipt} was already deposited: ${details}.`);
   else showStatus(`You deposited ${details}. Each receipt pays only once.`);

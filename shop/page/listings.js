@@ -14,8 +14,8 @@ import { buy } from './wallet.js';
 
 let words = ''; // of the last search; the field's text may be half typed
 
-// The query, its listings, and the cursor after them. A search replaces this object, so a late
-// response changes only an object that is no longer used.
+// The query, its listings, the cursor after them, and whether "Show more" has extended them. A
+// search replaces this object, so a late response changes only an object that is no longer used.
 let result = {};
 
 // Returns the heading and the search's parameters for the chosen scope.
@@ -34,7 +34,7 @@ export const updateListings = inTurns(ui.listingsNote, async () => {
   if (query !== result.query) result = { query };
   const shown = result;
   if (shown.wantsMore) await loadNextPage(shown);
-  else if (shown.hasMorePages) await loadShownPages(shown);
+  else if (shown.isExtended) await loadShownPages(shown);
   else Object.assign(shown, await getPage(query));
   ui.region.textContent = heading;
   ui.more.hidden = !shown.next;
@@ -51,7 +51,7 @@ async function loadNextPage(shown) {
   shown.wantsMore = false;
   if (!shown.next) return;
   const { listings, next } = await getPage(shown.query, shown.next);
-  Object.assign(shown, { listings: [...shown.listings, ...listings], next, hasMorePages: true });
+  Object.assign(shown, { listings: [...shown.listings, ...listings], next, isExtended: true });
 }
 
 // Loads everything above the cursor again, so that sold listings disappear, and new ones push none

@@ -53,8 +53,8 @@ function showSaved() {
   announceChange();
 }
 
-// The form's listing can be gone. It can also be stored after a reload or an error, because only
-// an earlier attempt's response may have been lost.
+// Compares the form with the shop. An edited listing may be gone, and an attempt to save may have
+// succeeded although a reload or an error has hidden its response.
 export const updateSellForm = inTurns(ui.sellNote, async () => {
   const checkedKey = key;
   if (!key) return;

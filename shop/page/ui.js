@@ -53,7 +53,7 @@ export const action = (work) => async (event) => {
 };
 
 // Like action, for a form that changes something. Its fields are read-only until the outcome is
-// known, or the user would take that for the outcome of their newer text.
+// known. Otherwise the user could type new text, and think that the success is about that text.
 export const submission = (text, work) => action((form) => {
   const setReadOnly = (readOnly) => [...form].forEach((field) => (field.readOnly = readOnly));
   setReadOnly(true);
